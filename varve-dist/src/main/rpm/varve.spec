@@ -18,8 +18,8 @@ License: Apache-2.0
 # The bundled runtime must not provide its libraries to other packages.
 AutoReqProv: no
 Requires: bash, coreutils, glibc >= 2.17
-Recommends: e2fsprogs, fuse3, guestfs-tools, libguestfs, libguestfs-xfs, libnbd, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients
-Suggests: cockpit, etcd, libvirt-daemon-kvm, qemu-img, restic
+Recommends: e2fsprogs, fuse3, guestfs-tools, libguestfs, libguestfs-xfs, libnbd, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients, restic
+Suggests: cockpit, etcd, libvirt-daemon-kvm, qemu-img
 
 %description
 Varve takes, reverts, merges, clones and replicates snapshots of virtual

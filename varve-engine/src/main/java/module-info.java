@@ -51,6 +51,7 @@ module io.varve.engine {
       io.varve.ops,
       io.varve.server;
   exports io.varve.engine.vm to
+      io.varve.backup,
       io.varve.cli,
       io.varve.ops,
       io.varve.server,

@@ -39,6 +39,11 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
     return outdated ? taken() : date();
   }
 
+  /// True for the state from before a restore, which is no part of its VM's history.
+  public boolean isSaved() {
+    return manifest.sequence() == Manifest.SAVED;
+  }
+
   /// True unless a schedule or upkeep took its snapshot.
   boolean isManual() {
     return !manifest.scheduled() && !ManualBackups.isFromUpkeep(manifest.snapshot());

@@ -10,6 +10,7 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.vm.VmBackup;
 import io.varve.image.diff.DiffReader;
 import io.varve.image.diff.DiskDigest;
 import io.varve.image.storage.Zeros;
@@ -18,6 +19,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -175,6 +177,28 @@ final class BackupContent implements SnapshotContent {
         extents.add(new Extent(start, end - start));
       }
       at = end;
+    }
+    return extents;
+  }
+
+  @Override
+  public List<Extent> differences(VmBackup.Image image) throws IOException {
+    ImageChunks other = new ImageChunks(image, chunks);
+    BitSet data = other.data();
+    BitSet different = new BitSet();
+    IntStream.range(0, chunks.count()).filter(this::hasData).forEach(different::set);
+    other.read(
+        data,
+        (chunk, content) ->
+            different.set(
+                chunk,
+                !Objects.equals(chunks.get(chunk), content == null ? null : Id.of(content))));
+    List<Extent> extents = new ArrayList<>();
+    for (int from = different.nextSetBit(0); from >= 0; ) {
+      int to = different.nextClearBit(from);
+      extents.add(
+          new Extent(chunks.start(from), Math.min(size(), chunks.start(to)) - chunks.start(from)));
+      from = different.nextSetBit(to);
     }
     return extents;
   }

@@ -152,17 +152,22 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         });
   }
 
-  /// The backups of one VM or disk, oldest first.
+  /// The backups of one VM or disk, oldest first, without the [Backup#isSaved] states.
   public List<Backup> of(UUID source) {
     return backups.stream()
-        .filter(each -> each.manifest().source().equals(source))
+        .filter(each -> each.manifest().source().equals(source) && !each.isSaved())
         .sorted(Backup.ORDER)
         .toList();
   }
 
   /// The backups of each VM or disk, oldest first.
   public List<List<Backup>> histories() {
-    return backups.stream().map(each -> each.manifest().source()).distinct().map(this::of).toList();
+    return backups.stream()
+        .map(each -> each.manifest().source())
+        .distinct()
+        .map(this::of)
+        .filter(each -> !each.isEmpty())
+        .toList();
   }
 
   /// Like [#select], by the name of a disk.
@@ -203,9 +208,11 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
     List<Backup> found =
         named.stream()
             .filter(each ->
-                selector == null
+                (selector == null && !each.isSaved())
                     || each.manifest().snapshot().equals(selector)
-                    || (selector.length() >= 8 && each.id().startsWith(selector)))
+                    || (selector != null
+                        && selector.length() >= 8
+                        && each.id().startsWith(selector)))
             .toList();
     if (!damage.isEmpty() && (selector == null || found.isEmpty())) {
       throw new DamagedException(

@@ -82,15 +82,7 @@ final class BackupRun implements AutoCloseable {
       BackupTarget.Source source, Repository.Retention rule, boolean repair, ZoneId zone)
       throws IOException {
     boolean fresh = !listingCurrent;
-    if (fresh) {
-      if (backupsCompared) {
-        listing = repository.list();
-      } else {
-        compareAndRepair();
-      }
-      listing.damage().forEach(environment.warnings());
-      listingCurrent = true;
-    }
+    list();
     UUID id = Succession.identity(source, listing);
     List<Backup> history = new ArrayList<>(listing.of(id));
     Backup previous = history.isEmpty() ? null : history.getLast();
@@ -121,10 +113,7 @@ final class BackupRun implements AutoCloseable {
       // Only a new listing decides about succession and retention.
       return write(source, rule, repair, zone);
     }
-    if (session == null) {
-      session = new WriteSession(files, checks.connection().lock(files), environment);
-    }
-    WriteSession open = session;
+    WriteSession open = session();
     SharedLock lock = open.lock();
     try {
       compareObjects(open::listObjects);
@@ -134,12 +123,7 @@ final class BackupRun implements AutoCloseable {
       repository.lockUploads();
       manifest =
           manifest.withSequence(same ? sequence : current == null ? 1 : current.sequence() + 1);
-      Set<Id> damaged = home.damage(entry).files();
-      ObjectRetention retention = checks.retention();
-      if (retention != null) {
-        damaged.addAll(open.overwrittenPacks(retention));
-      }
-      WriterIndex index = open.index(damaged, previous);
+      WriterIndex index = index(open, previous);
       Id tree;
       try {
         tree = writer.upload(manifest, lock, index);
@@ -208,6 +192,108 @@ final class BackupRun implements AutoCloseable {
             generation,
             restorable(history)),
         expired);
+  }
+
+  private void list() throws IOException {
+    if (!listingCurrent) {
+      if (backupsCompared) {
+        listing = repository.list();
+      } else {
+        compareAndRepair();
+      }
+      listing.damage().forEach(environment.warnings());
+      listingCurrent = true;
+    }
+  }
+
+  private WriteSession session() throws IOException {
+    if (session == null) {
+      session = new WriteSession(files, checks.connection().lock(files), environment);
+    }
+    return session;
+  }
+
+  private WriterIndex index(WriteSession open, @Nullable Backup previous) throws IOException {
+    Set<Id> damaged = home.damage(entry).files();
+    ObjectRetention retention = checks.retention();
+    if (retention != null) {
+      damaged.addAll(open.overwrittenPacks(retention));
+    }
+    return open.index(damaged, previous);
+  }
+
+  /// See [Repository#prepare].
+  List<String> prepare(String vm, UUID id, Map<UUID, Long> generations, boolean takeOver)
+      throws IOException {
+    listingCurrent = false;
+    list();
+    List<Backup> history = listing.of(id);
+    Backup previous = history.isEmpty() ? null : history.getLast();
+    Succession.of(vm, "vm:" + vm, generations, takeOver, previous, entry.name());
+    try {
+      WriteSession open = session();
+      compareObjects(open::listObjects);
+      index(open, previous);
+    } catch (IOException | RuntimeException e) {
+      close();
+      throw e;
+    }
+    return listing.backups().stream()
+        .filter(each -> each.manifest().source().equals(id))
+        .map(each -> each.manifest().snapshot())
+        .toList();
+  }
+
+  /// See [Repository#newest].
+  @Nullable Backup newest(UUID source, UUID snapshot) throws IOException {
+    list();
+    if (!hasNewest(source, snapshot)) {
+      // Another connection may have written it since the listing.
+      listingCurrent = false;
+      list();
+    }
+    if (!hasNewest(source, snapshot)) {
+      return null;
+    }
+    considerListing();
+    Backup newest = listing.of(source).getLast();
+    return inventory.isIncomplete(newest) ? null : newest;
+  }
+
+  private boolean hasNewest(UUID source, UUID snapshot) {
+    List<Backup> history = listing.of(source);
+    return !history.isEmpty() && snapshots(history.getLast()).contains(snapshot);
+  }
+
+  /// See [Repository#save].
+  Backup save(BackupTarget.Source source) throws IOException {
+    list();
+    listingCurrent = false;
+    List<Backup> history = listing.of(source.id());
+    BackupWriter writer = new BackupWriter(files, environment, source, history);
+    Manifest manifest = writer.manifest(source.id(), null, 0, null).withSequence(Manifest.SAVED);
+    try {
+      WriteSession open = session();
+      compareObjects(open::listObjects);
+      repository.lockUploads();
+      WriterIndex index = index(open, null);
+      Id tree;
+      try {
+        tree = writer.upload(manifest, open.lock(), index);
+      } finally {
+        recordReplacements(index);
+      }
+      inventory.addObjects(files.drainUploads(), null);
+      open.lock().confirm();
+      Backup backup =
+          BackupList.publish(
+              files, manifest, tree, environment.clock().instant(), environment.host());
+      inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
+      repository.extendLocks();
+      return backup;
+    } finally {
+      close();
+    }
   }
 
   private boolean canRepair(BackupTarget.Source source, List<Backup> history) throws IOException {
@@ -320,13 +406,17 @@ final class BackupRun implements AutoCloseable {
     if (home.damage(entry).isUnassessed()) {
       return false;
     }
+    considerListing();
+    return !inventory.isIncomplete(backup);
+  }
+
+  private void considerListing() throws IOException {
     if (!listingConsidered && inventory.isListingDue(environment.clock().instant())) {
       compareObjects(files::listObjects);
       repository.requireNotArchived();
       checks.measureIfDue(storedBytes, this::close);
     }
     listingConsidered = true;
-    return !inventory.isIncomplete(backup);
   }
 
   /// A slow backup must not become the newest if one of a later snapshot has finished meanwhile.

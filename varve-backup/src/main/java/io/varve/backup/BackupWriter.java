@@ -15,6 +15,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import java.io.ByteArrayOutputStream;
@@ -25,6 +26,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +45,9 @@ final class BackupWriter {
   /// The backups that are bases of the source's disks, by [BackupTarget.Disk#name].
   private final Map<String, Earlier> bases = new HashMap<>();
 
+  /// The chunk size of each disk's newest backup, by its name.
+  private final Map<String, Integer> chunkSizes = new HashMap<>();
+
   /// @param snapshot its id at the source
   private record Earlier(Backup backup, Manifest.Disk disk, UUID snapshot) {}
 
@@ -55,6 +60,8 @@ final class BackupWriter {
     this.repository = repository;
     this.environment = environment;
     this.source = source;
+    history.forEach(backup ->
+        backup.manifest().disks().forEach(disk -> chunkSizes.put(disk.name(), disk.chunkSize())));
     for (BackupTarget.Disk disk : source.disks()) {
       Map<UUID, ReplicaSnapshot> own = new HashMap<>();
       disk.history().forEach(each -> own.put(each.origin(), each));
@@ -119,6 +126,15 @@ final class BackupWriter {
   }
 
   private int chunkSize(BackupTarget.Disk disk, int smallest) {
+    if (source.reader() instanceof DirectRead direct) {
+      long size = disk.snapshot().size();
+      return Math.max(
+          smallest,
+          IntStream.of(direct.chunkSize(disk), chunkSizes.getOrDefault(disk.name(), 0))
+              .filter(known -> ChunkList.fits(size, known))
+              .findFirst()
+              .orElseGet(() -> ChunkList.chunkSizeFor(size)));
+    }
     Earlier base = bases.get(disk.name());
     return Math.max(
         smallest,
@@ -181,8 +197,21 @@ final class BackupWriter {
   Id upload(Manifest manifest, SharedLock lock, WriterIndex index) throws IOException {
     try (BlobWriter writer = new BlobWriter(repository, index, lock, () -> report(done, total))) {
       try {
-        return writer.finish(tree(manifest, index, writer), manifest.taken());
+        Id tree = writer.finish(tree(manifest, index, writer), manifest.taken());
+        if (source.reader() instanceof DirectRead direct) {
+          direct.verify();
+        }
+        return tree;
       } catch (IOException | RuntimeException e) {
+        try {
+          if (e instanceof IOException) {
+            // Only the source has failed.
+            writer.drain();
+            writer.flush();
+          }
+        } catch (RuntimeException again) {
+          e.addSuppressed(again);
+        }
         try {
           // The retry then skips the packs that have arrived.
           writer.writeIndex();
@@ -205,14 +234,24 @@ final class BackupWriter {
     BlobReader blobs = index.treeReader(environment.warnings());
     Map<String, Tree> trees = new HashMap<>();
     Map<Integer, Id> zeros = new HashMap<>();
+    if (source.reader() instanceof DirectRead direct) {
+      direct.begin(manifest.disks(), index, this::report);
+    }
     for (int i = 0; i < source.disks().size(); i++) {
       BackupTarget.Disk disk = source.disks().get(i);
       Manifest.Disk stored = manifest.disks().get(i);
       long before = writer.storedBytes();
-      DiskUpload.Base base = base(disk, stored.chunkSize(), blobs, trees);
       ChunkList chunks =
-          DiskUpload.run(
-              source.reader(), disk, stored.chunkSize(), base, index, writer, this::report);
+          source.reader() instanceof DirectRead direct
+              ? direct.upload(disk, index, writer, this::report)
+              : DiskUpload.run(
+                  (ReplicaReader) source.reader(),
+                  disk,
+                  stored.chunkSize(),
+                  base(disk, stored.chunkSize(), blobs, trees),
+                  index,
+                  writer,
+                  this::report);
       files.put(
           stored.file(),
           chunks.toFile(

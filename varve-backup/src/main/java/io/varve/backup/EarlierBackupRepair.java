@@ -12,6 +12,7 @@ import io.varve.backup.restic.WriterIndex;
 import io.varve.engine.DamagedException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.SnapshotContent;
 import java.nio.ByteBuffer;
@@ -65,8 +66,10 @@ record EarlierBackupRepair(
     }
   }
 
+  /// Only a source in a pool has a history.
   private void store(Original original, ChunkList chunks, KnownBlobs index, BlobWriter writer) {
-    try (SnapshotContent content = source.reader().open(original.address, original.snapshot)) {
+    try (SnapshotContent content =
+        ((ReplicaReader) source.reader()).open(original.address, original.snapshot)) {
       for (int chunk = 0; chunk < chunks.count(); chunk++) {
         Id id = chunks.get(chunk);
         if (id != null && !index.contains(id, false)) {

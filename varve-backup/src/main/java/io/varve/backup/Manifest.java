@@ -46,6 +46,9 @@ public record Manifest(
     @Nullable String settings) {
   static final String FILE = "varve.json";
 
+  /// The sequence of a [Backup#isSaved] state. Earlier releases take it for the oldest backup.
+  static final long SAVED = 0;
+
   private static final int FORMAT = 1;
   private static final Pattern DEVICE = Pattern.compile("\\w[\\w-]{0,63}");
   private static final Pattern STATE_FILE = Pattern.compile("definition|file-[\\w.-]{1,200}");

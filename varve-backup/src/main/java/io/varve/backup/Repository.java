@@ -269,6 +269,27 @@ public final class Repository implements AutoCloseable {
     return run.write(source, rule, repair, zone);
   }
 
+  /// Does all that can precede the direct backup of a VM, so that its guest waits for none of it:
+  /// it takes the lock, loads the index, and refuses a VM that was superseded.
+  ///
+  /// @param generations by the id of each of its disks
+  /// @return the names that the VM's backups have
+  public List<String> prepare(String vm, UUID id, Map<UUID, Long> generations, boolean takeOver)
+      throws IOException {
+    return run.prepare(vm, id, generations, takeOver);
+  }
+
+  /// The newest backup of a source, if it has this snapshot and is not known to be damaged. Like an
+  /// idle [#write], it records what the repository has lost.
+  public @Nullable Backup newest(UUID source, UUID snapshot) throws IOException {
+    return run.newest(source, snapshot);
+  }
+
+  /// Writes a [Backup#isSaved] state. It deletes nothing, whichever host wrote the other backups.
+  public Backup save(BackupTarget.Source source) throws IOException {
+    return run.save(source);
+  }
+
   /// Applies the retention after a backup did not fit, and returns the backups that it has deleted.
   /// The failed backup displaces none. While a check has found damage, nothing is deleted.
   public List<Backup> expireWhenFull(BackupTarget.Source source, Retention rule, ZoneId zone)

@@ -5,7 +5,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaSnapshot;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -49,35 +51,46 @@ record Succession(long generation, List<String> notes) {
   /// @param previous the source's newest backup
   /// @throws RefusedException if the source was superseded
   static Succession of(BackupTarget.Source source, @Nullable Backup previous, String repository) {
-    long own = source.disks().stream().mapToLong(BackupTarget.Disk::generation).max().orElse(0);
+    Map<UUID, Long> generations = new HashMap<>();
+    source.disks().forEach(disk -> generations.put(disk.id(), disk.generation()));
+    String subject =
+        source.state() == null
+            ? "disk:" + source.disks().getFirst().address()
+            : "vm:" + source.name();
+    return of(source.name(), subject, generations, source.takeOver(), previous, repository);
+  }
+
+  /// @param subject as a command names the source
+  /// @param generations by the id of each of its disks
+  static Succession of(
+      String name,
+      String subject,
+      Map<UUID, Long> generations,
+      boolean takeOver,
+      @Nullable Backup previous,
+      String repository) {
+    long own = generations.values().stream().mapToLong(Long::longValue).max().orElse(0);
     if (previous == null) {
       return new Succession(own, List.of());
     }
     List<Manifest.Disk> stored = previous.manifest().disks();
     long last = stored.stream().mapToLong(Manifest.Disk::generation).max().orElse(0);
-    boolean sameDisks =
-        stored.stream()
-            .anyMatch(
-                each -> source.disks().stream().anyMatch(disk -> disk.id().equals(each.id())));
+    boolean sameDisks = stored.stream().anyMatch(each -> generations.containsKey(each.id()));
     if (sameDisks || (own == 0 && last == 0)) {
       return new Succession(Math.max(own, last), List.of());
     }
-    String kind = source.state() == null ? "disk" : "VM";
-    String subject =
-        source.state() == null
-            ? "disk:" + source.disks().getFirst().address()
-            : "vm:" + source.name();
-    if (own > last || source.takeOver()) {
+    String kind = subject.startsWith("vm:") ? "VM" : "disk";
+    if (own > last || takeOver) {
       return new Succession(
           Math.max(own, last + 1),
           List.of(
               "the earlier backups are of another copy of %s '%s', which can no longer add to them"
-                  .formatted(kind, source.name())));
+                  .formatted(kind, name)));
     }
     throw new RefusedException(
         ProblemCode.CONFLICT,
         "%s '%s' was restored elsewhere, and its newest backup (%s) is of that copy"
-            .formatted(kind, source.name(), previous.label()),
+            .formatted(kind, name, previous.label()),
         "To leave it there: varve replica forget %s repo::%s. To make this host's state current instead: varve backup create %1$s %2$s --take-over."
             .formatted(subject, repository));
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.protection;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.AdminOnly;
 import io.varve.api.Doc;
 import java.util.List;
@@ -25,13 +26,14 @@ public record ProtectHost(
     @Doc("The interval of boot tests, such as `1w`, or `never`.") @Nullable String testBoot,
     @Doc("A regular expression that a boot test waits for on the serial console.")
         @Nullable String pattern,
-    @Doc("The pool for new mirrors; may be left out if there is only one.") @Nullable String pool,
+    @Doc("The pool for new mirrors; may be left out if there is only one, or with `direct` none.")
+        @Nullable String pool,
     @Doc("The local time of daily or rarer snapshots, such as `02:00`.") @Nullable String at,
     @Doc("Freeze the file systems through the guest agent for each snapshot.")
         @Nullable Boolean quiesce,
     @Doc(
-            "Read only the changes of qcow2 disks that stay in place. A bitmap can break the revert"
-                + " of an internal snapshot.")
+            "Read only the changes of disks that stay in place. libvirt then marks a running domain"
+                + " as tainted.")
         @Nullable Boolean bitmaps,
     @Doc("Accept unencrypted mirrors of encrypted disks.") boolean plainMirror,
     @Doc("Only check the request, and return its plan.") boolean dryRun,
@@ -40,7 +42,17 @@ public record ProtectHost(
     @Doc(
             "How long the destinations may be away, each `TIME` for all of them or"
                 + " `DESTINATION=TIME` for one, such as `14d`; `none` permits no absence.")
-        List<String> away) {
+        List<String> away,
+    @Doc(
+            "Back up the disks in place straight to the repositories in `to`, without mirrors. It"
+                + " turns `bitmaps` on, unless that is false.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean direct,
+    @Doc(
+            "With `direct`: the user has confirmed the plan's list of snapshots that only the"
+                + " mirrors have, so their data may be deleted.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean freeMirrors) {
   /// Starts a request without options.
   public static Builder of() {
     return new Builder();
@@ -60,6 +72,8 @@ public record ProtectHost(
     private @Nullable Boolean quiesce;
     private @Nullable Boolean bitmaps;
     private boolean plainMirror;
+    private @Nullable Boolean direct;
+    private @Nullable Boolean freeMirrors;
     private boolean dryRun;
     private List<String> unset = List.of();
     private List<String> away = List.of();
@@ -141,6 +155,16 @@ public record ProtectHost(
       return this;
     }
 
+    public Builder direct(@Nullable Boolean value) {
+      direct = value;
+      return this;
+    }
+
+    public Builder freeMirrors(@Nullable Boolean value) {
+      freeMirrors = value;
+      return this;
+    }
+
     public ProtectHost build() {
       return new ProtectHost(
           libvirt,
@@ -157,7 +181,9 @@ public record ProtectHost(
           plainMirror,
           dryRun,
           unset,
-          away);
+          away,
+          direct,
+          freeMirrors);
     }
   }
 }

@@ -41,8 +41,8 @@ public record ProtectVm(
     @Doc("Freeze the file systems through the guest agent for each snapshot.")
         @Nullable Boolean quiesce,
     @Doc(
-            "Read only the changes of qcow2 disks that stay in place. A bitmap can break the revert"
-                + " of an internal snapshot.")
+            "Read only the changes of disks that stay in place. libvirt then marks a running domain"
+                + " as tainted.")
         @Nullable Boolean bitmaps,
     @Doc("Accept unencrypted mirrors of encrypted disks.") boolean plainMirror,
     @Doc(
@@ -54,13 +54,21 @@ public record ProtectVm(
     @Doc(
             "How long its destinations may be away, each `TIME` for all of them or"
                 + " `DESTINATION=TIME` for one, such as `14d`; `none` permits no absence.")
-        List<String> away) {
+        List<String> away,
+    @Doc(
+            "Back up the disks in place straight to the repositories in `to`, without mirrors. It"
+                + " turns `bitmaps` on, unless that is false.")
+        @Nullable Boolean direct,
+    @Doc(
+            "With `direct`: the user has confirmed the plan's list of snapshots that only the"
+                + " mirrors have, so their data may be deleted.")
+        @Nullable Boolean freeMirrors) {
   /// Starts a request that changes no setting.
   public static Builder of(String vm) {
     return new Builder(
         new ProtectVm(
             vm, null, List.of(), null, null, null, List.of(), false, null, null, false, null, null,
-            null, false, List.of(), List.of(), List.of()));
+            null, false, List.of(), List.of(), List.of(), null, null));
   }
 
   public Builder toBuilder() {
@@ -84,6 +92,8 @@ public record ProtectVm(
     private @Nullable Boolean quiesce;
     private @Nullable Boolean bitmaps;
     private boolean plainMirror;
+    private @Nullable Boolean direct;
+    private @Nullable Boolean freeMirrors;
     private List<String> unset;
     private List<String> forgetDisk;
     private List<String> away;
@@ -107,6 +117,8 @@ public record ProtectVm(
       unset = from.unset;
       forgetDisk = from.forgetDisk;
       away = from.away;
+      direct = from.direct;
+      freeMirrors = from.freeMirrors;
     }
 
     public Builder keep(@Nullable String value) {
@@ -194,6 +206,16 @@ public record ProtectVm(
       return this;
     }
 
+    public Builder direct(@Nullable Boolean value) {
+      direct = value;
+      return this;
+    }
+
+    public Builder freeMirrors(@Nullable Boolean value) {
+      freeMirrors = value;
+      return this;
+    }
+
     public ProtectVm build() {
       return new ProtectVm(
           vm,
@@ -213,7 +235,9 @@ public record ProtectVm(
           plainMirror,
           unset,
           forgetDisk,
-          away);
+          away,
+          direct,
+          freeMirrors);
     }
   }
 }

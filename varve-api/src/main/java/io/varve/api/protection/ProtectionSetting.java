@@ -17,5 +17,6 @@ public enum ProtectionSetting {
   EXCLUDE,
   TAKE_IN,
   BITMAPS,
-  PLAIN_MIRROR
+  PLAIN_MIRROR,
+  DIRECT
 }

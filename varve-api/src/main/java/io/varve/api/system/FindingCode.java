@@ -66,7 +66,8 @@ public enum FindingCode {
   /// A destination is not connected, hangs, or was not updated since it returned. Advice while
   /// `--away` permits that.
   DESTINATION_AWAY(AttentionKind.REPLICA_STALE),
-  /// A destination has lost something that was sent there.
+  /// A destination has lost something that was sent there, or has direct backups that may lack a
+  /// write which the change tracking missed.
   DESTINATION_LOSS(AttentionKind.REPLICA_STALE),
   /// Retained snapshots were deleted from a full chain although no destination keeps them.
   HISTORY_THINNED(AttentionKind.REPLICA_STALE),

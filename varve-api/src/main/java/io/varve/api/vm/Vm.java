@@ -32,7 +32,10 @@ public record Vm(
         @Nullable Boolean mirrored,
     @Doc("What upkeep does for it; present only in a list, and if it can be read.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Protection protection) {
+        @Nullable Protection protection,
+    @Doc("True if it is backed up directly, so its mirrors get no data; otherwise absent.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean direct) {
 
   public Vm withStatus(VmStatus changed) {
     return new Vm(
@@ -48,7 +51,8 @@ public record Vm(
         host,
         id,
         mirrored,
-        protection);
+        protection,
+        direct);
   }
 
   public Vm withHost(@Nullable String other) {
@@ -65,12 +69,13 @@ public record Vm(
         other,
         id,
         mirrored,
-        protection);
+        protection,
+        direct);
   }
 
   public Vm withProtection(Protection known) {
     return new Vm(
         name, address, status, program, disks, snapshots, excluded, problem, cure, host, id,
-        mirrored, known);
+        mirrored, known, direct);
   }
 }

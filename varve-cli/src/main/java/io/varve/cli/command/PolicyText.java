@@ -94,7 +94,7 @@ final class PolicyText {
       }
     }
     if (rules.isEmpty()) {
-      lines.add("no rule yet: varve vm protect --all --keep 7d");
+      lines.add("no rule yet: varve vm protect --all --direct --keep 7d --to repo::NAME");
     }
     session.answer(rules, lines);
     if (rules.stream().anyMatch(rule -> rule.problem() != null)) {

@@ -45,7 +45,7 @@ final class RevertText {
     images(images, false).forEach(session::note);
     VmText.plannedChanges(changes).forEach(session::note);
     return session.confirmed(
-        "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now stays as a held snapshot."
+        "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now is saved first."
             .formatted(
                 snapshot,
                 vm,

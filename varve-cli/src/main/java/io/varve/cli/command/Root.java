@@ -26,13 +26,12 @@ import picocli.CommandLine.ScopeType;
       "  varve vm revert DOMAIN@before --restart",
       "  varve vm clone DOMAIN web",
       "Back up this host every night:",
-      "  varve pool create main /srv/varve         # unless there is a pool",
-      "  varve repo add usb /mnt/usb --password-file backup.password",
-      "  varve vm protect --all --keep 7d --to repo::usb",
+      "  varve repo add usb /mnt/usb --password-file backup.password --auto-prune",
+      "  varve vm protect --all --direct --keep 7d --quiesce --to repo::usb",
       "Get a file, a VM or the host back:",
       "  varve snapshot files repo::usb/DOMAIN /etc/hosts --to hosts.old",
       "  varve vm restore repo::usb/DOMAIN --pool main --as restored",
-      "  varve vm restore repo::usb --all --pool main",
+      "  varve vm restore repo::usb --all --pool main --to-original",
     })
 final class Root {
   private final Terminal terminal;

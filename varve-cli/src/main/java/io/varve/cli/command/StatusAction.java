@@ -35,7 +35,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
 /// `varve status`.
@@ -55,14 +57,15 @@ final class StatusAction extends Action {
   @Override
   void run(Session session) {
     Status status = session.call(ProtectionOperations.STATUS, new SystemRequest());
-    List<String> advised = notExcepted(session, unprotected(status));
+    List<HostRule> rules = unprotected(status).isEmpty() ? List.of() : rules(session);
+    List<String> advised = without(unprotected(status), rules, HostRule::excepted);
     List<String> head = new ArrayList<>(List.of(verdict(status, advised.size())));
     List<String> notes = destinations(session, status);
     status
         .attention()
         .forEach(item -> (item.urgent() ? head : notes).addAll(FindingText.lines(item)));
     notes.addAll(redundancy(status));
-    notes.addAll(coverage(status, advised));
+    notes.addAll(coverage(status, advised, without(advised, rules, HostRule::pending)));
     session.exitWith(status.ok() ? ExitCode.OK : ExitCode.ERROR);
     if (session.script()) {
       session.answer(status, vms(status).forScripts());
@@ -175,15 +178,22 @@ final class StatusAction extends Action {
   }
 
   /// @param advised the unprotected VMs and domains that no rule excepts
-  private static List<String> coverage(Status status, List<String> advised) {
+  /// @param uncovered those of them that no rule is about to protect
+  private static List<String> coverage(
+      Status status, List<String> advised, List<String> uncovered) {
     List<String> lines = new ArrayList<>();
     if (!advised.isEmpty()) {
       lines.add("not protected: " + String.join(", ", advised));
+    }
+    if (!uncovered.isEmpty()) {
       lines.add(
-          "  next: varve vm protect %s --keep 7d".formatted(ShellWord.of(advised.getFirst())));
-      if (status.domains().stream().map(Domain::name).anyMatch(advised::contains)) {
-        lines.add("  that moves a domain's disks into a pool, unless you add --leave-disks");
+          "  next: varve vm protect %s --keep 7d".formatted(ShellWord.of(uncovered.getFirst())));
+      if (status.domains().stream().map(Domain::name).anyMatch(uncovered::contains)) {
+        lines.add(
+            "  that moves a domain's disks into a pool, unless you add --direct or --leave-disks");
       }
+    } else if (!advised.isEmpty()) {
+      lines.add("  the rule for all domains applies at the next upkeep: varve upkeep");
     }
     List<String> excepted =
         unprotected(status).stream().filter(name -> !advised.contains(name)).toList();
@@ -234,21 +244,26 @@ final class StatusAction extends Action {
     return lines;
   }
 
-  /// Omits the domains that a rule for all domains excepts.
-  private static List<String> notExcepted(Session session, List<String> names) {
-    List<String> rest = new ArrayList<>(names);
-    if (rest.isEmpty() || session.isRemote()) {
-      // A server shows its rules only to an administrator.
-      return rest;
-    }
+  /// A server shows its rules only to an administrator.
+  private static List<HostRule> rules(Session session) {
     try {
-      for (HostRule rule : session.call(ProtectionOperations.LIST_RULES, new ListHostRules(null))) {
-        for (String name : rule.excepted()) {
-          rest.removeAll(List.of(name, rule.libvirt() + "#" + name));
-        }
-      }
+      return session.isRemote()
+          ? List.of()
+          : session.call(ProtectionOperations.LIST_RULES, new ListHostRules(null));
     } catch (ApiException e) {
       session.note("warning: the rule's exceptions are unknown: " + e.problem().detail());
+      return List.of();
+    }
+  }
+
+  /// Omits the domains that a rule lists.
+  private static List<String> without(
+      List<String> names, List<HostRule> rules, Function<HostRule, List<String>> listed) {
+    List<String> rest = new ArrayList<>(names);
+    for (HostRule rule : rules) {
+      listed
+          .apply(rule)
+          .forEach(name -> rest.removeAll(List.of(name, rule.libvirt() + "#" + name)));
     }
     return rest;
   }
@@ -267,7 +282,7 @@ final class StatusAction extends Action {
       table.row(
           vm.name(),
           Enums.word(Objects.requireNonNull(vm.status())),
-          Objects.requireNonNullElse(vm.protection().keep(), "-"),
+          Objects.requireNonNullElse(retention(vm), "-"),
           vm.newestSnapshot() == null ? "-" : age(vm.newestSnapshot().ageSeconds()),
           vm.newestReplica() == null ? "-" : age(vm.newestReplica().ageSeconds()),
           test == null
@@ -321,5 +336,13 @@ final class StatusAction extends Action {
       return age.toMinutes() + " min";
     }
     return age.toDays() < 2 ? age.toHours() + " h" : age.toDays() + " d";
+  }
+
+  /// A VM with direct backups has all its history at its destinations.
+  private static @Nullable String retention(OverviewRow vm) {
+    String there = vm.protection().destKeep();
+    return there != null && vm.snapshots() == 0 && vm.newestSnapshot() != null
+        ? there
+        : vm.protection().keep();
   }
 }

@@ -32,7 +32,8 @@ import picocli.CommandLine.Parameters;
           + " pools with all their snapshots and saved memory, and unregisters it. Its schedule,"
           + " replication and boot tests end. Replicas, backups, disks outside pools and fast"
           + " clones stay. To only unregister a VM, use 'varve vm remove'. A list such as app,db"
-          + " needs @NAME. If the disks were left in place, only their mirrors are deleted.",
+          + " needs @NAME. If the disks were left in place, only their mirrors or records are"
+          + " deleted.",
       "",
       "During a grace period (--grace, or the pool's setting), 'varve disk undelete' and 'varve"
           + " snapshot undelete' restore disks and snapshots. --undefine also deletes the libvirt"

@@ -46,7 +46,12 @@ import picocli.CommandLine.Parameters;
       "If libvirt cannot start the VM with as many snapshots as --keep needs, the VM keeps the"
           + " newest that fit, and its destinations keep the others.",
       "",
-      "With --leave-disks, the disks and the definition stay as they are. Each snapshot reads the"
+      "For nightly backups, use --all --direct with a repository. The disks and the definition stay"
+          + " as they are, each night reads only the changes, and the host needs no space for a"
+          + " copy. --quiesce then applies to the guests that have an agent. A VM with mirrors"
+          + " changes over, and is asked before they are freed.",
+      "",
+      "With --leave-disks, the disks also stay as they are. Each snapshot reads the"
           + " disks, and stores their changes in mirrors in the pool. Such a VM can be cloned and"
           + " restored; a revert needs --to-original."
           + " --all protects every domain without moving a disk, and"
@@ -66,6 +71,7 @@ import picocli.CommandLine.Parameters;
     },
     footerHeading = "%nExamples:%n",
     footer = {
+      "  varve vm protect --all --direct --keep 7d --at 02:00 --quiesce --to repo::usb",
       "  varve vm protect shop --keep 7d",
       "  varve vm protect shop --keep 24h,7d --to varve@nas:vault --test-boot 1w",
       "  varve vm protect shop --keep 24h --to varve@nas:vault --dest-keep 24h,30d",
@@ -164,6 +170,14 @@ final class VmProtect extends Action {
   @Nullable Boolean quiesce;
 
   @Option(
+      names = "--direct",
+      negatable = true,
+      description =
+          "leave its disks where they are, and back them up to the repositories without a local"
+              + " copy")
+  @Nullable Boolean direct;
+
+  @Option(
       names = "--leave-disks",
       description = "leave its disks where they are, and mirror them in the pool")
   boolean leaveDisks;
@@ -172,8 +186,8 @@ final class VmProtect extends Action {
       names = "--bitmaps",
       negatable = true,
       description =
-          "read only the changes of mirrored qcow2 disks; a bitmap can break the revert of an"
-              + " internal snapshot")
+          "read only the changes of disks in place (default with --direct); libvirt then marks a"
+              + " running domain as tainted")
   @Nullable Boolean bitmaps;
 
   @Option(names = "--plain-mirror", description = "accept unencrypted mirrors of encrypted disks")
@@ -220,6 +234,9 @@ final class VmProtect extends Action {
       names = {"-n", "--dry-run"},
       description = "show the plan, and change nothing")
   boolean dryRun;
+
+  /// True once the user has confirmed the plan of a change to direct backups.
+  private @Nullable Boolean freesMirrors;
 
   /// The printed steps of each VM's plan, which its result does not repeat.
   private final Map<String, List<String>> announced = new HashMap<>();
@@ -274,6 +291,7 @@ final class VmProtect extends Action {
         return;
       }
     }
+    confirmPlan(session);
     ProtectionReport report = call(session, dryRun);
     List<String> lines = describe(report, off);
     session.answer(report, lines);
@@ -285,6 +303,7 @@ final class VmProtect extends Action {
   private void runForGroup(Session session, VmListArgument list) throws IOException {
     list.refuse(show, "--show");
     list.refuse(leaveDisks, "--leave-disks");
+    list.refuse(direct != null, "--direct");
     list.refuse(bitmaps != null, "--bitmaps");
     list.refuse(plainMirror, "--plain-mirror");
     list.refuse(!exclude.isEmpty(), "--exclude");
@@ -351,6 +370,11 @@ final class VmProtect extends Action {
     return lines;
   }
 
+  /// Only a question or --yes deletes the snapshots of mirrors.
+  private void confirmPlan(Session session) {
+    freesMirrors = Boolean.TRUE.equals(direct) && (asks(session) || !session.asks()) ? true : null;
+  }
+
   /// Scripts were never asked, so only a terminal is.
   private boolean asks(Session session) {
     Terminal.Tty tty = session.terminal().tty();
@@ -369,7 +393,7 @@ final class VmProtect extends Action {
       return true;
     }
     // A question has one line.
-    session.note("The new retention deletes history:");
+    session.note("This change deletes history:");
     String last = deletions.removeLast();
     deletions.forEach(session::note);
     return session.confirmed(last);
@@ -393,6 +417,8 @@ final class VmProtect extends Action {
                 .quiesce(quiesce)
                 .bitmaps(bitmaps)
                 .plainMirror(plainMirror)
+                .direct(direct)
+                .freeMirrors(freesMirrors)
                 .dryRun(planOnly)
                 .unset(unset)
                 .away(away)
@@ -403,6 +429,7 @@ final class VmProtect extends Action {
     if (asks(session) && !confirmed(session, callForAll(session, true).vms())) {
       return;
     }
+    confirmPlan(session);
     // The first backups may take hours, so each VM is printed when it is done.
     Set<ProtectionReport> printed = new HashSet<>();
     session.onEvent(event -> {
@@ -461,6 +488,8 @@ final class VmProtect extends Action {
         .quiesce(quiesce)
         .bitmaps(bitmaps)
         .plainMirror(plainMirror)
+        .direct(direct)
+        .freeMirrors(freesMirrors)
         .unset(unset)
         .forgetDisk(forgetDisk)
         .build();

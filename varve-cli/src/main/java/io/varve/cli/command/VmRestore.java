@@ -62,9 +62,10 @@ import picocli.CommandLine.Parameters;
           + " snapshot.",
       "",
       "--to-original puts a VM whose disks were left in place back on its own images, with the same"
-          + " paths, formats and owners. Images that exist are saved as a held snapshot first, and"
-          + " lost ones are created. SOURCE may be the pool of its mirrors. On a new host, --pool"
-          + " names the pool for new mirrors.",
+          + " paths, formats and owners. Lost images are created, and those that exist are saved"
+          + " first: with direct backups as a backup, otherwise as a held snapshot. A direct backup"
+          + " is streamed, and needs no space in a pool. For a VM with mirrors, SOURCE may be their"
+          + " pool. On a new host, --pool names the pool for its records or mirrors.",
       "",
       "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
           + " security labels are withheld from the definition, and shown. A terminal asks whether"

@@ -154,7 +154,9 @@ final class VmSnapshots {
           .ifPresent(taken -> {
             List<String> lines = new ArrayList<>(adoption.lines(session, taken.adoption()));
             lines.addAll(VmText.taken(taken));
-            lines.addAll(Remarks.expiry(session, taken.snapshots().getFirst()));
+            taken.snapshots().stream()
+                .limit(1)
+                .forEach(first -> lines.addAll(Remarks.expiry(session, first)));
             session.answer(taken, lines);
             noteDepth(session, taken);
           });
@@ -237,8 +239,8 @@ final class VmSnapshots {
             + " running. 'varve vm show' lists those too.",
         "",
         "A VM whose disks were left in place needs --to-original, and must be off. That saves its"
-            + " images as a held snapshot, writes the blocks that differ, creates lost images, and"
-            + " restores the definition. If it is interrupted, repeat it.",
+            + " images as a held snapshot or a backup, writes the blocks that differ, creates lost"
+            + " images, and restores the definition. If it is interrupted, repeat it.",
         "",
         "The UEFI variables and the TPM state are reverted with the disks, and a VM generation ID"
             + " is renewed. --resume checks the definition before it stops the guest, and then sets"

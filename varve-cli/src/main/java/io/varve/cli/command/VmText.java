@@ -85,7 +85,9 @@ final class VmText {
     if (vm.cure() != null) {
       facts.row("cure", vm.cure());
     }
-    if (Boolean.TRUE.equals(vm.mirrored())) {
+    if (Boolean.TRUE.equals(vm.direct())) {
+      facts.row("disks", "stay in place, and are backed up directly");
+    } else if (Boolean.TRUE.equals(vm.mirrored())) {
       facts.row("disks", "stay in place; the pool has read-only mirrors");
     }
     if (vm.status() == VmStatus.WAITING) {
@@ -94,7 +96,7 @@ final class VmText {
     if (vm.status() == VmStatus.SAVED) {
       facts.row("saved", "its next start restores a managed save");
     }
-    if (!vm.disks().isEmpty() && vm.snapshots().isEmpty()) {
+    if (!vm.disks().isEmpty() && vm.snapshots().isEmpty() && vm.direct() == null) {
       facts.row("snapshots", "none");
     }
     List<String> lines = new ArrayList<>();
@@ -198,23 +200,26 @@ final class VmText {
   static List<String> taken(TakenVmSnapshot taken) {
     List<String> lines = new ArrayList<>();
     lines.add(
-        "%s@%s: atomic %ssnapshot of %s%s"
-            .formatted(
-                taken.vm(),
-                taken.name(),
-                taken.snapshots().stream()
-                        .anyMatch(each -> each.snapshot().kind() == KindOfSnapshot.COMPUTE)
-                    ? "compute "
-                    : "",
-                Count.of(taken.snapshots().size(), "disk"),
-                // libvirt does not report how long a switch took.
-                taken.reached() == Consistency.OFF || taken.pauseMicros() == 0
-                    ? ""
-                    : "; guest paused for "
-                        + Elapsed.human(Duration.of(taken.pauseMicros(), ChronoUnit.MICROS))));
+        taken.snapshots().isEmpty()
+            ? "%s@%s: backed up".formatted(taken.vm(), taken.name())
+            : "%s@%s: atomic %ssnapshot of %s%s"
+                .formatted(
+                    taken.vm(),
+                    taken.name(),
+                    taken.snapshots().stream()
+                            .anyMatch(each -> each.snapshot().kind() == KindOfSnapshot.COMPUTE)
+                        ? "compute "
+                        : "",
+                    Count.of(taken.snapshots().size(), "disk"),
+                    // libvirt does not report how long a switch took.
+                    taken.reached() == Consistency.OFF || taken.pauseMicros() == 0
+                        ? ""
+                        : "; guest paused for "
+                            + Elapsed.human(Duration.of(taken.pauseMicros(), ChronoUnit.MICROS))));
     lines.add("  " + consistency(taken.asked(), taken.reached()));
     lines.addAll(excluded("not in the snapshot", taken.excluded()));
-    taken.troubles().forEach(trouble -> lines.add("  warning: " + trouble));
+    String level = taken.snapshots().isEmpty() ? "  " : "  warning: ";
+    taken.troubles().forEach(trouble -> lines.add(level + trouble));
     for (TakenSnapshot disk :
         taken.mirrored() == null ? taken.snapshots() : List.<TakenSnapshot>of()) {
       PoolKind kind =

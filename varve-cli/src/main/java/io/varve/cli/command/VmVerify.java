@@ -38,7 +38,8 @@ import picocli.CommandLine.Parameters;
           + " devices in the definition are left out.",
       "",
       "A backup is repo::NAME/VM. It is restored into --pool for the test, as VM-verify-ID, and"
-          + " then deleted. Only a scheduled test stores its result.",
+          + " then deleted. Only a scheduled test stores its result. For a VM with direct"
+          + " backups, its name alone tests the newest one, in the pool with the most free space.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

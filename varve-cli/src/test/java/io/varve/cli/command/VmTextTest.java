@@ -108,6 +108,7 @@ class VmTextTest {
             null,
             null,
             null,
+            null,
             null);
     assertThat(VmText.oldPaths(vm, List.of("vda")))
         .hasSize(2)
@@ -136,6 +137,7 @@ class VmTextTest {
             List.of(
                 state("one", null, true), state("two", "one", false), state("three", "two", false)),
             List.of(),
+            null,
             null,
             null,
             null,
@@ -177,6 +179,7 @@ class VmTextTest {
             List.of(),
             "no VM listens there",
             "Start it.",
+            null,
             null,
             null,
             null,

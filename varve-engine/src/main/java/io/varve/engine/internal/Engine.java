@@ -55,6 +55,7 @@ import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.DirectVms;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Internals;
@@ -306,6 +307,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public VmIntakes intakes() {
     return vm.intakes();
+  }
+
+  @Override
+  public DirectVms directVms() {
+    return protection.directVms();
   }
 
   @Override

@@ -4,6 +4,7 @@ package io.varve.engine.recovery;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.replica.LiveState;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotContent;
 import java.io.Closeable;
@@ -298,6 +299,32 @@ public interface Restores {
 
     /// Called when the VM of a live restore can run.
     void serving(Plan plan);
+
+    /// Null unless the source is a repository.
+    default @Nullable Archive archive() {
+      return null;
+    }
+  }
+
+  /// The repository that a backup is restored from.
+  interface Archive {
+    /// Begins the name of a state that a restore has saved.
+    String SAVED_STATE = "before-restore";
+
+    /// As a destination, such as `repo::usb`.
+    String label();
+
+    /// True if the VM of these [ReplicaReader#settings] was backed up directly.
+    boolean isDirect(@Nullable String settings);
+
+    /// A name with this prefix that no backup of a VM has.
+    String freeName(String vm, String prefix) throws IOException;
+
+    /// Stores the state from before a restore. It is no part of the VM's history: it never expires,
+    /// expires nothing, and is restored only by its name.
+    ///
+    /// @return a reader of what was stored, which the caller closes
+    ReplicaReader save(LiveState state) throws IOException;
   }
 
   /// A restore that has begun and not finished.

@@ -52,6 +52,11 @@ public interface Verifications {
     String select(Spec spec, @Nullable String snapshot) throws IOException;
 
     Restores.Transport transport(Restores.Spec restore);
+
+    /// A VM with direct backups has no snapshot to boot, so its test names a repository instead.
+    default Spec resolve(Spec spec) {
+      return spec;
+    }
   }
 
   /// The latest test of one snapshot. It is deleted with the snapshot.

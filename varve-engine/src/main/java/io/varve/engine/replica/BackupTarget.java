@@ -15,7 +15,8 @@ public interface BackupTarget {
   /// @param name of the VM or the disk
   /// @param id the permanent id of the VM or the disk
   /// @param state without memory; null for a disk. Its members have the names of `disks`
-  /// @param reader verifies checksums, and refuses known damage
+  /// @param reader of a snapshot in a pool: a [ReplicaReader] that verifies checksums, and refuses
+  ///   known damage
   /// @param takeOver continue the backups even if another host has restored the VM
   /// @param settings see [Replicas.Settings]; null to keep those of the previous backup
   record Source(
@@ -23,7 +24,7 @@ public interface BackupTarget {
       UUID id,
       @Nullable ReplicaState state,
       List<Disk> disks,
-      ReplicaReader reader,
+      StateFiles reader,
       boolean takeOver,
       @Nullable String settings) {}
 

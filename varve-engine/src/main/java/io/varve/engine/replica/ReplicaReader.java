@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Thread-safe, but a remote reader answers one request at a time. Use one reader for bulk
 /// transfers and another for reads that a guest waits for.
-public interface ReplicaReader extends AutoCloseable {
+public interface ReplicaReader extends StateFiles, AutoCloseable {
   ReplicaInventory list();
 
   /// The features that a peer of an earlier version lacks, one sentence each.
@@ -38,11 +38,6 @@ public interface ReplicaReader extends AutoCloseable {
   default List<ReplicaSnapshot> relatives(String disk) {
     return List.of();
   }
-
-  /// Copies a file of a VM state.
-  ///
-  /// @param file a key of [ReplicaState#files]
-  void copyFile(UUID state, String file, OutputStream out);
 
   /// The CRC32C of a file of a VM state. Like [#copyFile], it fails with `CORRUPT_IMAGE` if that is
   /// not the recorded one.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.replica;
 
+import io.varve.engine.vm.VmBackup;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 
@@ -16,6 +18,12 @@ public interface SnapshotContent extends AutoCloseable {
 
   /// The parts of a range that hold data, ascending. The rest reads as zeros.
   List<Extent> map(long offset, long length);
+
+  /// The ranges that may differ from an image, ascending. The image reads as zeros beyond its end.
+  /// No data is fetched from the source.
+  default List<Extent> differences(VmBackup.Image image) throws IOException {
+    return List.of(new Extent(0, size()));
+  }
 
   /// The digest of all that a guest reads, in hexadecimal (docs/format/diff-stream.md). The side
   /// that has the data reads it.

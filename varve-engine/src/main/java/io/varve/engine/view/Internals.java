@@ -115,6 +115,8 @@ public interface Internals {
 
   Replicas replicas();
 
+  DirectVms directVms();
+
   Restores restores();
 
   LocalVms localVms();

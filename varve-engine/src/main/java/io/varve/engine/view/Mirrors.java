@@ -32,9 +32,34 @@ public interface Mirrors {
   }
 
   /// @param pool of the first mirrors; later ones join the others
-  /// @param bitmaps read only the changes of qcow2 disks, if possible
+  /// @param bitmaps read only the changes, if possible
   /// @param plain encrypted disks may have unencrypted mirrors
-  record Settings(String pool, List<Exclusion> exclude, boolean bitmaps, boolean plain) {
+  /// @param direct its disks are read straight into repositories. Their mirrors are only records,
+  ///   without data (ADR 77)
+  record Settings(
+      String pool, List<Exclusion> exclude, boolean bitmaps, boolean plain, boolean direct) {
+
+    public Settings(String pool, List<Exclusion> exclude, boolean bitmaps, boolean plain) {
+      this(pool, exclude, bitmaps, plain, false);
+    }
+
+    /// For a VM that is registered from what its pool or a backup has.
+    public static Settings initial(String pool, boolean direct) {
+      return new Settings(pool, List.of(), false, false, direct);
+    }
+
+    public Settings withPool(String changed) {
+      return new Settings(changed, exclude, bitmaps, plain, direct);
+    }
+
+    public Settings withExclusions(List<Exclusion> changed) {
+      return new Settings(pool, List.copyOf(changed), bitmaps, plain, direct);
+    }
+
+    public Settings withoutBitmaps() {
+      return new Settings(pool, exclude, false, plain, direct);
+    }
+
     public boolean excludes(String device, String source) {
       return exclude.stream().anyMatch(each -> each.matches(device, source));
     }
@@ -46,7 +71,9 @@ public interface Mirrors {
     /// Why a disk that is not excluded gets no mirror, as a predicate; null if it gets one.
     public @Nullable String obstacle(Source source) {
       return source.obstacle() == null && source.encrypted() && !plain
-          ? "is encrypted, and its mirror would not be"
+          ? direct
+              ? "is encrypted, and the scratch file of its read would not be"
+              : "is encrypted, and its mirror would not be"
           : source.obstacle();
     }
 
@@ -59,7 +86,7 @@ public interface Mirrors {
             new Exclusion(source.device(), null),
             new Exclusion(source.device(), source.description()));
       }
-      return new Settings(pool, List.copyOf(bound), bitmaps, plain);
+      return withExclusions(bound);
     }
   }
 
@@ -130,8 +157,10 @@ public interface Mirrors {
   /// @param disks the number of all of them
   /// @param sources by the address of each mirror of a disk: where the VM has it, or an empty text
   /// @param media the addresses of the mirrors of media
-  record Contents(int disks, int replicas, Map<String, String> sources, Set<String> media) {
-    public static final Contents NONE = new Contents(0, 0, Map.of(), Set.of());
+  /// @param direct the addresses of the mirrors that have no data
+  record Contents(
+      int disks, int replicas, Map<String, String> sources, Set<String> media, Set<String> direct) {
+    public static final Contents NONE = new Contents(0, 0, Map.of(), Set.of(), Set.of());
 
     public boolean isMirror(String disk) {
       return sources.containsKey(disk) || media.contains(disk);

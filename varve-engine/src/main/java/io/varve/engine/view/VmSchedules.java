@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.Keep;
@@ -79,13 +81,32 @@ public interface VmSchedules extends Schedules {
   List<FutureSnapshot> datedAfter(String pool, Instant limit);
 
   /// Like [Schedules#run], for the disks of one VM. Snapshots do not expire in this run.
-  void runFor(String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);
+  void runFor(
+      String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks, DirectBackups backups);
+
+  /// Writes the scheduled backups of [DirectVms], whose repositories the engine cannot open.
+  interface DirectBackups {
+    DirectBackups NONE =
+        (vm, _) -> {
+          throw new RefusedException(
+              ProblemCode.VM_REFUSED,
+              "VM '%s' is backed up directly, which only upkeep can do".formatted(vm),
+              "Run: varve upkeep");
+        };
+
+    /// Fails unless a destination has got the backup. It reports its notes itself.
+    ///
+    /// @param name is given a number if a destination has it already
+    /// @return the name of the backup
+    String take(String vm, String name);
+  }
 
   /// A VM with mirrors whose snapshot is due.
   ///
   /// @param disks the addresses of its mirrors
-  /// @param initial one of them has no snapshot yet
-  record Pull(String vm, String pool, List<String> disks, boolean initial) {}
+  /// @param initial one of them has never been read
+  /// @param direct it is a direct backup
+  record Pull(String vm, String pool, List<String> disks, boolean initial, boolean direct) {}
 
   /// Like [Schedules#run], but returns the snapshots that need a pull, which may take hours.
   List<Pull> runWithoutPulls(
@@ -93,5 +114,5 @@ public interface VmSchedules extends Schedules {
 
   /// Takes that snapshot if it is still due, and applies the VM's retention. Any thread may call
   /// it.
-  void pull(Pull pull, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);
+  void pull(Pull pull, Consumer<UpkeepEvent> events, Schedules.Hooks hooks, DirectBackups backups);
 }

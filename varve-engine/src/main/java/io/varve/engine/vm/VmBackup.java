@@ -63,7 +63,14 @@ public interface VmBackup {
   ///
   /// @param keepFree the bytes that must stay free there beside scratch files
   /// @param elsewhere the same for any other file system
-  record Pool(Path folder, long keepFree, StoreReserve elsewhere) {}
+  /// @param mirrors false for a direct backup, which continues after its scratch files were full,
+  ///   and whose pool gets them only as a last resort
+  record Pool(Path folder, long keepFree, StoreReserve elsewhere, boolean mirrors) {
+
+    public Pool(Path folder, long keepFree, StoreReserve elsewhere) {
+      this(folder, keepFree, elsewhere, true);
+    }
+  }
 
   /// What the scratch files of a reading would need now.
   ///
@@ -76,8 +83,8 @@ public interface VmBackup {
   /// @param owner identifies the caller's jobs and bitmaps. It has at most one reading at a time
   /// @param freeze how long the guest may take to freeze; null to not quiesce it
   /// @param bitmaps track the changes from now on
-  /// @param since the [Reading#token] of the contents that the caller has, or null. It must be
-  ///   discarded as soon as a later reading is open
+  /// @param since the [Reading#token] of the contents that the caller has, or null. It stays valid
+  ///   until a reading is opened with another one
   /// @param yields a start of a VM that is off ends the reading, if [#yieldsToStart]
   record Request(
       UUID owner,
@@ -149,8 +156,17 @@ public interface VmBackup {
     /// Identifies these contents to [Request#since] and [#isUnchanged]; null if nothing can.
     @Nullable String token();
 
-    /// What the user should know, such as why a bitmap was not used; a sentence each.
+    /// What else the user should know; a sentence each.
     List<String> notes();
+
+    /// Why the changes are unknown, although they were to be tracked; null otherwise.
+    default @Nullable String fullRead() {
+      return null;
+    }
+
+    static String fullReadNote(String reason) {
+      return "The disks were read in full, because %s.".formatted(reason);
+    }
   }
 
   /// The writable disks come first.
@@ -191,6 +207,11 @@ public interface VmBackup {
   /// The tool that appears to manage the VM, such as `Vagrant`; null if none is recognized.
   @Nullable String manager() throws VmException;
 
+  /// True if the VM runs, and its guest agent is connected.
+  default boolean hasAgent() throws VmException {
+    return false;
+  }
+
   /// Adds the paths and owners of the VM's images to its [RunningVm#bootDefinition], for
   /// [VmImages#stored].
   default String withImages(String definition) throws IOException {
@@ -207,7 +228,7 @@ public interface VmBackup {
   /// @return a sentence for each disk that may keep a bitmap
   List<String> cleanUp(UUID owner, boolean bitmaps) throws IOException;
 
-  /// Removes the owner's bitmaps from the local images of a VM that is off. No reading trusts them
-  /// any more, and they prevent reverts to internal snapshots.
+  /// Removes the bitmaps of earlier releases from the local images of a VM that is off. They
+  /// prevent reverts to internal snapshots.
   void removeStaleBitmaps(UUID owner) throws IOException;
 }

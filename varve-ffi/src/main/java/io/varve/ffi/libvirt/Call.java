@@ -215,6 +215,8 @@ enum Call {
   /// `int virDomainGetBlockInfo(virDomainPtr domain, const char *disk, virDomainBlockInfoPtr info,
   /// unsigned int flags)`
   BLOCK_INFO("virDomainGetBlockInfo", 4),
+  /// In [Library#QEMU_FILE].
+  MONITOR_COMMAND("virDomainQemuMonitorCommand", 4),
   /// `int virDomainBackupBegin(virDomainPtr domain, const char *backupXML, const char
   /// *checkpointXML, unsigned int flags)`
   BEGIN_BACKUP("virDomainBackupBegin", 4),

@@ -9,10 +9,10 @@ import java.lang.foreign.Linker;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.invoke.MethodHandle;
-import java.util.EnumMap;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 
 /// Calls the functions of `libvirt.so.0`. Thread-safe.
 ///
@@ -26,6 +26,9 @@ import java.util.Optional;
 final class Library {
   static final String FILE = "libvirt.so.0";
 
+  /// Distributions ship it in the package of [#FILE]. It is loaded on first use.
+  static final String QEMU_FILE = "libvirt-qemu.so.0";
+
   private static final MethodHandle DOWNCALL =
       Linker.nativeLinker()
           .downcallHandle(
@@ -35,12 +38,14 @@ final class Library {
   /// Empty if the host has no libvirt.
   static final Optional<Library> FOUND = find(FILE);
 
-  private final Map<Call, MemorySegment> addresses = new EnumMap<>(Call.class);
+  private final Map<Call, MemorySegment> addresses = new ConcurrentHashMap<>();
 
   private Library(SymbolLookup libvirt) {
     SymbolLookup libc = Linker.nativeLinker().defaultLookup();
     for (Call call : Call.values()) {
-      addresses.put(call, (call == Call.FREE ? libc : libvirt).findOrThrow(call.symbol));
+      if (call != Call.MONITOR_COMMAND) {
+        addresses.put(call, (call == Call.FREE ? libc : libvirt).findOrThrow(call.symbol));
+      }
     }
     // Without a handler, libvirt prints each error. This one does nothing and needs no upcall.
     invoke(Call.SET_ERROR_HANDLER, MemorySegment.NULL, libc.findOrThrow("getpid"));
@@ -51,6 +56,18 @@ final class Library {
       return Optional.of(new Library(SymbolLookup.libraryLookup(file, Arena.global())));
     } catch (IllegalArgumentException | NoSuchElementException _) {
       return Optional.empty();
+    }
+  }
+
+  /// Call it before [Call#MONITOR_COMMAND]. Returns false if the host lacks [#QEMU_FILE].
+  boolean loadMonitor() {
+    try {
+      addresses.computeIfAbsent(
+          Call.MONITOR_COMMAND,
+          call -> SymbolLookup.libraryLookup(QEMU_FILE, Arena.global()).findOrThrow(call.symbol));
+      return true;
+    } catch (IllegalArgumentException | NoSuchElementException _) {
+      return false;
     }
   }
 

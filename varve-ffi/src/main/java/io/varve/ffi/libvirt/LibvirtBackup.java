@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ffi.libvirt;
 
+import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /// The backup job and the checkpoints of a [LibvirtDomain], with the same thread safety.
 public final class LibvirtBackup {
@@ -16,9 +16,6 @@ public final class LibvirtBackup {
   /// `VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE`
   private static final int REDEFINE = 1;
 
-  /// `VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE`
-  private static final int VALIDATE = 4;
-
   /// `VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY`
   private static final int METADATA_ONLY = 2;
 
@@ -27,9 +24,6 @@ public final class LibvirtBackup {
 
   /// `VIR_ERR_NO_DOMAIN_BACKUP`
   private static final int NO_BACKUP = 104;
-
-  /// `VIR_ERR_CHECKPOINT_INCONSISTENT`
-  private static final int INCONSISTENT = 109;
 
   private final Library library;
   private final LibvirtDomain domain;
@@ -49,14 +43,34 @@ public final class LibvirtBackup {
   }
 
   /// `virDomainBackupBegin`, with scratch files that exist. The job outlives the connection.
-  ///
-  /// @param checkpoint a `domaincheckpoint` to create at the same instant, or null
-  public void begin(String xml, @Nullable String checkpoint) throws LibvirtException {
+  public void begin(String xml) throws LibvirtException {
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment second =
-          checkpoint == null ? MemorySegment.NULL : arena.allocateFrom(checkpoint);
       library.number(
-          Call.BEGIN_BACKUP, domain.pointer(), arena.allocateFrom(xml), second, REUSE_EXTERNAL);
+          Call.BEGIN_BACKUP,
+          domain.pointer(),
+          arena.allocateFrom(xml),
+          MemorySegment.NULL,
+          REUSE_EXTERNAL);
+    }
+  }
+
+  /// `virDomainQemuMonitorCommand`: sends a QMP command, and returns the reply. libvirt marks the
+  /// domain as tainted until QEMU exits.
+  public String monitor(String command) throws LibvirtException {
+    if (!library.loadMonitor()) {
+      throw new LibvirtException(
+          LibvirtException.OPERATION_INVALID, Library.QEMU_FILE + " is not installed");
+    }
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment result = arena.allocate(ADDRESS);
+      library.number(
+          Call.MONITOR_COMMAND, domain.pointer(), arena.allocateFrom(command), result, 0);
+      MemorySegment reply = result.get(ADDRESS, 0);
+      try {
+        return Library.text(reply);
+      } finally {
+        library.invoke(Call.FREE, reply);
+      }
     }
   }
 
@@ -78,21 +92,12 @@ public final class LibvirtBackup {
   }
 
   /// `virDomainCheckpointCreateXML`: gives libvirt a record of existing bitmaps.
-  ///
-  /// @return false if `validate` is set, and a bitmap is missing or inconsistent
-  public boolean redefine(String xml, boolean validate) throws LibvirtException {
-    int flags = REDEFINE | (validate ? VALIDATE : 0);
+  public void redefine(String xml) throws LibvirtException {
     try (Arena arena = Arena.ofConfined()) {
       library.invoke(
           Call.FREE_CHECKPOINT,
           library.pointer(
-              Call.CREATE_CHECKPOINT, domain.pointer(), arena.allocateFrom(xml), flags));
-      return true;
-    } catch (LibvirtException e) {
-      if (e.code() == INCONSISTENT) {
-        return false;
-      }
-      throw e;
+              Call.CREATE_CHECKPOINT, domain.pointer(), arena.allocateFrom(xml), REDEFINE));
     }
   }
 

@@ -175,7 +175,7 @@ public final class BackupHandlers {
       BackupList list = repository.list();
       Backup backup = list.select(request.name(), request.snapshot());
       repository.delete(backup);
-      if (list.of(backup.manifest().source()).getLast().equals(backup)) {
+      if (!backup.isSaved() && list.of(backup.manifest().source()).getLast().equals(backup)) {
         recordLoss(backup, place.toString(), context);
       }
       try {

@@ -95,6 +95,20 @@ public final class CopyHandlers {
   public static Transfers send(
       SendDisks request, RepositoryTarget.Options backups, OperationContext context)
       throws IOException {
+    return send(
+        request,
+        backups,
+        request.noSnapshot() ? Copies.Snapshotting.NEVER : Copies.Snapshotting.IF_CHANGED,
+        context);
+  }
+
+  /// @param policy takes precedence over the request's
+  public static Transfers send(
+      SendDisks request,
+      RepositoryTarget.Options backups,
+      Copies.Snapshotting policy,
+      OperationContext context)
+      throws IOException {
     Destination to = destination(request.to(), context);
     if (to.isRepository() && Boolean.TRUE.equals(request.memory())) {
       throw ApiException.usage("a backup has no guest memory", "omit `memory`");
@@ -103,8 +117,7 @@ public final class CopyHandlers {
     varve.vms().recover();
     List<String> disks = sources(request.what(), to, context);
     Results results = new Results(to, new ArrayList<>(), new LinkedHashMap<>());
-    Copies.Snapshotting policy =
-        request.noSnapshot() ? Copies.Snapshotting.NEVER : Copies.Snapshotting.IF_CHANGED;
+
     ReplicationRound round =
         new ReplicationRound(
             context, context.internals().replicas(), disks, policy, !request.interactive());

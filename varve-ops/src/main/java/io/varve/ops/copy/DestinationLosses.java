@@ -86,14 +86,13 @@ public final class DestinationLosses {
       home.inventory(home.get(Destinations.repository(to)))
           .accept()
           .forEach(each -> accepted.add(each.description()));
-    } else {
-      Replicas replicas = context.internals().replicas();
-      for (Replicas.Loss each : replicas.losses()) {
-        if (each.to().equals(to.toString())) {
-          context.concerns(Addresses.pool(each.disk()));
-          replicas.accept(each);
-          accepted.add(each.description());
-        }
+    }
+    Replicas replicas = context.internals().replicas();
+    for (Replicas.Loss each : replicas.losses()) {
+      if (each.to().equals(to.toString())) {
+        context.concerns(Addresses.pool(each.disk()));
+        replicas.accept(each);
+        accepted.add(each.description());
       }
     }
     return new AcceptedLoss(to.toString(), accepted);

@@ -32,6 +32,7 @@ final class ReplicationRound {
   private final Replicas copies;
   private final Copies.Run run;
   private final boolean batch;
+  private final DirectTransfers direct;
 
   /// See [Absences#histories]; null until it is needed.
   private @Nullable Map<String, HistoryPolicy> histories;
@@ -49,20 +50,25 @@ final class ReplicationRound {
     this.copies = copies;
     this.run = copies.begin(disks, policy);
     this.batch = batch;
+    this.direct = new DirectTransfers(context, policy);
   }
 
   /// @param followed upkeep replicates to the run's destinations, or is about to
   void includeSettings(boolean followed) {
+    direct.followed = followed;
     copies.includeSettings(run, (vm, to) -> context.hostSettings(vm, to, followed));
   }
 
   void takeOver() {
     run.takeOver();
+    direct.takeOver = true;
   }
 
   /// @param failures receives those of hooks that did not prevent a snapshot
   void useHooks(Consumer<String> failures) {
-    run.useHooks(SharedUpkeep.snapshotHooks(context, failures), failures);
+    direct.hooks = SharedUpkeep.snapshotHooks(context, failures);
+    direct.hookFailures = failures;
+    run.useHooks(direct.hooks, failures);
   }
 
   void includeMemory(boolean include) {
@@ -94,8 +100,10 @@ final class ReplicationRound {
         RepositoryTarget target =
             new RepositoryTarget(context, Destinations.repository(place), backups);
         return new Session(
-            (disks, listener) ->
-                copies.backUp(run, disks, to, target, excusing(place, false, listener)),
+            (disks, listener) -> {
+              Copies.Listener excusing = excusing(place, false, listener);
+              copies.backUp(run, direct.send(disks, place, target, excusing), to, target, excusing);
+            },
             target::close);
       }
       PeerLink.Connected peer = PeerLink.toReceiver(context, copies, place, batch);

@@ -8,16 +8,20 @@ import io.varve.backup.Manifest;
 import io.varve.backup.Repository;
 import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.view.Internals;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.Closeable;
@@ -67,11 +71,40 @@ final class GuestDisks implements Closeable {
 
   /// @param disk the name of a disk, or else of a VM
   void open(@Nullable String pool, String disk, String snapshot) throws IOException {
-    if (pool != null && Destination.repositoryIn(pool).isPresent()) {
+    Destination direct = pool == null ? repositoryOfDirect(disk, snapshot) : null;
+    if (direct != null) {
+      openBackup(direct, disk, snapshot);
+    } else if (pool != null && Destination.repositoryIn(pool).isPresent()) {
       openBackup(Destinations.parse(pool), Addresses.of(null, disk, snapshot).disk(), snapshot);
     } else {
       openSnapshot(Addresses.of(pool, disk, snapshot), snapshot);
     }
+  }
+
+  /// A connected repository that has this backup of a VM without local snapshots; else null.
+  private @Nullable Destination repositoryOfDirect(String vm, String snapshot) throws IOException {
+    Internals engine = context.internals();
+    if (!Names.isValid(vm)
+        || engine.mirrors().settings(vm).filter(Mirrors.Settings::direct).isEmpty()
+        || engine.directVms().leftovers(vm).snapshots().stream()
+            .anyMatch(each -> each.name().equals(snapshot))) {
+      return null;
+    }
+    for (String to : engine.vmDirectory().destinations(vm)) {
+      Destination from = Destinations.parse(to);
+      if (from.isRepository() && LocalDrive.absent(context, from).isEmpty()) {
+        try (Repository repository = RepositoryAccess.open(context, from.name(), null)) {
+          if (repository.list().backups().stream()
+              .anyMatch(each -> each.label().equals(vm + "@" + snapshot))) {
+            return from;
+          }
+        }
+      }
+    }
+    throw new NotFoundException(
+        ProblemCode.SNAPSHOT_NOT_FOUND,
+        "no connected repository has a backup %s@%s".formatted(vm, snapshot),
+        "List its backups: varve vm show " + vm);
   }
 
   private void openSnapshot(DiskAddress address, String snapshot) throws IOException {

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
@@ -47,6 +48,32 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
   /// Replaces the failures of a VM's schedule with those of a run outside upkeep.
   public static void replace(
       OperationContext context, String vm, String pool, List<Failure> failures) {
+    replace(
+        context,
+        old ->
+            old.subject().equals("VM " + vm)
+                && Set.of(Step.SNAPSHOT, Step.POOL_FULL).contains(old.cause().step()),
+        pool,
+        failures);
+  }
+
+  /// Replaces the failures of a rule for all domains with those of a run outside upkeep.
+  ///
+  /// @param subjects of all domains that the run has covered
+  public static void replaceOfRule(
+      OperationContext context, Set<String> subjects, List<Failure> failures) {
+    replace(
+        context,
+        old -> subjects.contains(old.subject()) && old.cause().step() == Step.RULE,
+        null,
+        failures);
+  }
+
+  private static void replace(
+      OperationContext context,
+      Predicate<Failure> outdated,
+      @Nullable String pool,
+      List<Failure> failures) {
     List<UpkeepFailure> before;
     try {
       before = read(context);
@@ -55,9 +82,7 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
       return;
     }
     List<UpkeepFailure> all = new ArrayList<>(before);
-    all.removeIf(each ->
-        each.failure.subject().equals("VM " + vm)
-            && Set.of(Step.SNAPSHOT, Step.POOL_FULL).contains(each.failure.cause().step()));
+    all.removeIf(each -> outdated.test(each.failure));
     failures.forEach(each -> all.add(new UpkeepFailure(pool, each, false)));
     if (!all.equals(before)) {
       write(context, all.stream().distinct().toList());

@@ -39,6 +39,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Whether each VM exists, would start on its own disks, and has all of them protected.
 final class VmChecks {
@@ -229,7 +230,14 @@ final class VmChecks {
   private void lostImage(VmFault fault) {
     String vm = fault.vm();
     List<Fix> fixes = new ArrayList<>();
-    if (!fault.target().isEmpty()) {
+    String repository = directSource(vm);
+    if (repository != null) {
+      fixes.add(
+          toOriginal(repository, vm)
+              .to(
+                  "With the VM off, write its newest backup back to its images; the other disks are"
+                      + " saved first"));
+    } else if (!fault.target().isEmpty()) {
       fixes.add(
           toOriginal(Addresses.pool(inventory.disksOf(vm).getFirst()), vm)
               .to(
@@ -246,7 +254,19 @@ final class VmChecks {
     fixes.stream().skip(1).forEach(finding::or);
   }
 
-  /// @param pool of the VM's mirrors
+  /// The repository with the newest direct backup of a VM; null if it has none.
+  private @Nullable String directSource(String vm) {
+    return context
+        .internals()
+        .mirrors()
+        .settings(vm)
+        .filter(Mirrors.Settings::direct)
+        .flatMap(_ -> RestoreSource.of(found, inventory.disksOf(vm)))
+        .map(RestoreSource::destination)
+        .orElse(null);
+  }
+
+  /// @param pool of the VM's mirrors, or a repository
   private static FixCommand toOriginal(String pool, String vm) {
     return FixCommand.of(RestoreOperations.RESTORE, "vm restore")
         .operand("source", pool + "/" + vm)
@@ -392,7 +412,9 @@ final class VmChecks {
             command.to(
                 "Define it on its mirrors, which discards the writes since its last snapshot"))
         .ifPresent(fixes::add);
+    String repository = directSource(vm);
     RestoreSource.of(found, mirrors)
+        .filter(_ -> repository == null)
         .map(source ->
             source
                 .replace(vm)
@@ -402,10 +424,12 @@ final class VmChecks {
         .ifPresent(fixes::add);
     if (!mirrors.isEmpty()) {
       boolean first =
-          !hasSuccessor && define.isPresent() && mirrors.stream().allMatch(this::isImageDeleted);
+          !hasSuccessor
+              && (define.isPresent() || repository != null)
+              && mirrors.stream().allMatch(this::isImageDeleted);
       fixes.add(
           first ? 0 : fixes.size(),
-          toOriginal(Addresses.pool(mirrors.getFirst()), vm)
+          toOriginal(repository != null ? repository : Addresses.pool(mirrors.getFirst()), vm)
               .to(
                   "Unless its images were only moved or unmounted, restore it to their paths,"
                       + " without the writes since its last snapshot"));

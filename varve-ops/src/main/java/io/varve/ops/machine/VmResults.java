@@ -22,6 +22,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
 import io.varve.engine.view.Internals;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.sharing.OwnerHosts;
@@ -36,17 +37,17 @@ public final class VmResults {
 
   /// Without its id.
   public static Vm of(VmView vm) {
-    return withId(vm, null, false);
+    return withId(vm, null, null);
   }
 
   public static Vm of(VmView vm, Varve varve) {
     return withId(
         vm,
         Internals.of(varve).vmDirectory().id(vm.name()).orElse(null),
-        Internals.of(varve).mirrors().settings(vm.name()).isPresent());
+        Internals.of(varve).mirrors().settings(vm.name()).orElse(null));
   }
 
-  private static Vm withId(VmView vm, @Nullable UUID id, boolean mirrored) {
+  private static Vm withId(VmView vm, @Nullable UUID id, Mirrors.@Nullable Settings mirrors) {
     return new Vm(
         vm.name(),
         vm.address(),
@@ -61,8 +62,9 @@ public final class VmResults {
         vm.cure(),
         null,
         id,
-        mirrored ? Boolean.TRUE : null,
-        null);
+        mirrors != null ? Boolean.TRUE : null,
+        null,
+        mirrors != null && mirrors.direct() ? Boolean.TRUE : null);
   }
 
   /// With its host in the cluster.

@@ -165,12 +165,16 @@ public final class HostRules {
 
   private static Member member(StoredMember stored) {
     Map<String, List<String>> applied = stored.applied;
+    List<String> own =
+        applied != null && applied.containsKey(Setting.DIRECT.word())
+            ? stored.own
+            : Setting.withLaterOverrides(stored.own);
     return new Member(
         stored.rule,
         stored.vm,
         stored.ended,
         Setting.INHERITABLE.stream()
-            .filter(each -> stored.own.contains(each.word()))
+            .filter(each -> own.contains(each.word()))
             .collect(Collectors.toSet()),
         applied == null ? null : Policy.parse(applied, SettingOrigin.RULE),
         stored.format == 0 ? stored.settings : null);

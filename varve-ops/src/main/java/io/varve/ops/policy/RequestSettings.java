@@ -36,6 +36,23 @@ public final class RequestSettings {
     return given;
   }
 
+  /// Direct backups read only the changes, unless a request has turned that off.
+  ///
+  /// @param given see [#given]
+  /// @param unset those that the request removes
+  public static Policy withDefaultTracking(
+      Policy given, Policy before, Set<Setting<?>> unset, SettingOrigin origin) {
+    boolean direct =
+        given.isSet(Setting.DIRECT)
+            ? given.get(Setting.DIRECT)
+            : before.get(Setting.DIRECT) && !unset.contains(Setting.DIRECT);
+    return direct
+            && !given.isSet(Setting.BITMAPS)
+            && (!before.get(Setting.DIRECT) || unset.contains(Setting.BITMAPS))
+        ? given.with(Setting.BITMAPS, true, origin)
+        : given;
+  }
+
   /// Empty if the request leaves the setting out.
   private static List<String> values(JsonNode request, Setting<?> setting) {
     JsonNode field = request.path(setting.field());
@@ -67,6 +84,14 @@ public final class RequestSettings {
       json.set(setting.field(), values.isEmpty() ? absent : ApiJson.tree(value));
     }
     return ApiJson.mapper().treeToValue(json, ProtectHost.class);
+  }
+
+  /// The same request with `bitmaps` turned off explicitly.
+  public static ProtectHost withoutBitmaps(ProtectHost request) {
+    return ApiJson.mapper()
+        .treeToValue(
+            ((ObjectNode) ApiJson.tree(request)).put(Setting.BITMAPS.field(), false),
+            ProtectHost.class);
   }
 
   /// The settings that the `unset` field of a request names.

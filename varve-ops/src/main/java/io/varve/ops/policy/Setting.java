@@ -90,7 +90,7 @@ public final class Setting<T> {
   private static final Condition MIRRORED =
       new Condition(
           policy -> policy.get(Setting.DISKS) == Disks.IN_PLACE,
-          "`bitmaps` and `plainMirror` apply only to disks that stay in place",
+          "`bitmaps`, `direct` and `plainMirror` apply only to disks that stay in place",
           "add `leaveDisks`, or omit them");
 
   public static final Setting<Disks> DISKS =
@@ -215,9 +215,25 @@ public final class Setting<T> {
           vm -> vm.mirrors() != null && vm.mirrors().plain(),
           MIRRORED);
 
+  public static final Setting<Boolean> DIRECT =
+      new Setting<>(
+          ProtectionSetting.DIRECT,
+          Scope.RULE,
+          FLAG,
+          vm -> vm.mirrors() != null && vm.mirrors().direct(),
+          MIRRORED);
+
   /// The settings that the rule for all domains can have.
   public static final List<Setting<?>> INHERITABLE =
       all().stream().filter(each -> each.scope == Scope.RULE).toList();
+
+  /// The overridden settings in a record from before `direct`. A VM that overrides all of those is
+  /// independent of the rule, and stays so.
+  public static List<String> withLaterOverrides(List<String> own) {
+    return INHERITABLE.stream().allMatch(each -> each == DIRECT || own.contains(each.word()))
+        ? INHERITABLE.stream().map(Setting::word).toList()
+        : own;
+  }
 
   /// The settings that the schedule of a disk or a pool has too.
   public static final List<Setting<?>> OF_SCHEDULE = List.of(KEEP, AT, QUIESCE);

@@ -66,19 +66,25 @@ public final class CopyPlacement {
       }
     }
     // A domain without disks has only media.
-    return of(own.isEmpty() ? disks : own, sources, to);
+    boolean direct =
+        disks.stream().anyMatch(disk -> contents(Addresses.pool(disk)).direct().contains(disk));
+    return of(own.isEmpty() ? disks : own, sources, direct, to);
   }
 
   /// @param sources where the VM has the disks that are mirrors
+  /// @param direct those mirrors have no data
   public Redundancy of(
-      Collection<String> disks, Map<String, String> sources, Function<String, List<String>> to) {
+      Collection<String> disks,
+      Map<String, String> sources,
+      boolean direct,
+      Function<String, List<String>> to) {
     Set<String> same = new TreeSet<>();
     boolean allCovered = !disks.isEmpty();
     for (String disk : disks) {
       String pool = Addresses.pool(disk);
       String source = sources.get(disk);
       Optional<String> original = source == null ? ofDestination(pool) : ofPath(source);
-      boolean covered = source != null && !isSame(original, ofDestination(pool));
+      boolean covered = source != null && !direct && !isSame(original, ofDestination(pool));
       for (String destination : to.apply(disk)) {
         if (isSame(original, ofDestination(destination))) {
           same.add(destination);
@@ -94,6 +100,9 @@ public final class CopyPlacement {
   /// True if a pool is there for copies: it has only replicas, or it receives this host's replicas
   /// or mirrors from another file system, and has no more disks of its own than those.
   public boolean isBackupPool(String pool) {
+    if (pools.containsKey(pool) && RecordsPool.is(pools.get(pool), context)) {
+      return true;
+    }
     Mirrors.Contents found = contents(pool);
     long mirrors =
         found.sources().values().stream()

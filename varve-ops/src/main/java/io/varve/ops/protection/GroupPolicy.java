@@ -164,7 +164,7 @@ final class GroupPolicy {
     // The last VM's plan has taken the snapshot of all.
     for (ProtectionStep last : reports.getLast().steps()) {
       if (last.part() == ProtectionPart.SNAPSHOT) {
-        steps.replaceAll(step -> step.text().equals(ProtectionPlanner.NONE_DUE) ? last : step);
+        steps.replaceAll(step -> step.text().equals(DueSnapshot.NONE_DUE) ? last : step);
       }
     }
     steps.add(

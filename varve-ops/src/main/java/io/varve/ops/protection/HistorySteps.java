@@ -52,7 +52,14 @@ final class HistorySteps {
   record Division(HistoryPolicy policy, @Nullable Long shortenedTo) {}
 
   /// @param destKeep see [HistoryPolicy#destKeep]
-  Division divide(Keep keep, @Nullable Keep destKeep, LayerBudget budget) throws IOException {
+  /// @param budget null if the VM keeps no snapshots itself
+  Division divide(Keep keep, @Nullable Keep destKeep, @Nullable LayerBudget budget)
+      throws IOException {
+    if (budget == null) {
+      return new Division(
+          destinations.isEmpty() ? HistoryPolicy.NONE : new HistoryPolicy(destKeep, false, away),
+          null);
+    }
     // A destination that is away holds the base of its next transfer beyond the retention.
     long bases = destinations.stream().filter(to -> away.of(to).isPresent()).count();
     boolean tooLong = keep.count() + bases > budget.snapshots();

@@ -10,6 +10,7 @@ import io.varve.ops.policy.HostRules;
 import io.varve.ops.policy.Policy;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.relocate.RelocateHandlers;
 import java.io.IOException;
 import java.util.List;
@@ -23,13 +24,22 @@ final class HostRuleEdit {
   private HostRuleEdit() {}
 
   /// The rule after a request.
-  static ProtectHost merge(ProtectHost request, HostRules store, OperationContext context)
+  ///
+  /// @param checksDestinations false for a restored rule, whose destinations may not be confirmed
+  static ProtectHost merge(
+      ProtectHost request, HostRules store, OperationContext context, boolean checksDestinations)
       throws IOException {
     Policy given = RequestSettings.given(request, SettingOrigin.RULE);
     List<Setting<?>> removable =
         Setting.INHERITABLE.stream().filter(each -> each != Setting.KEEP).toList();
     Set<Setting<?>> unset = RequestSettings.unset(request.unset(), removable, EXCEPT, given);
     ProtectHost stored = store.rule().orElse(request);
+    given =
+        RequestSettings.withDefaultTracking(
+            given,
+            store.rule().map(RequestSettings::of).orElse(Policy.DEFAULT),
+            unset,
+            SettingOrigin.RULE);
     // A rule has its settings for mirrors whether or not a VM uses them.
     Policy policy =
         RequestSettings.of(stored).with(Setting.DISKS, Setting.Disks.IN_PLACE, SettingOrigin.RULE);
@@ -44,6 +54,9 @@ final class HostRuleEdit {
           "write: `keep` 7d for a week of daily snapshots");
     }
     RequestSettings.requireEffect(given, policy);
+    if (policy.get(Setting.DIRECT) && checksDestinations) {
+      DirectSteps.requireRepositories(policy.values(Setting.TO));
+    }
     List<String> except =
         request.except().isEmpty() && !request.unset().contains(EXCEPT)
             ? stored.except()
@@ -53,7 +66,10 @@ final class HostRuleEdit {
         ProtectHost.of()
             .libvirt(store.libvirt())
             .except(except.equals(List.of(Setting.NONE)) ? List.of() : except)
-            .pool(RelocateHandlers.poolOrOnly(pool, context))
+            .pool(
+                policy.get(Setting.DIRECT)
+                    ? RecordsPool.choose(pool, context)
+                    : RelocateHandlers.poolOrOnly(pool, context))
             .build(),
         policy.withoutIneffective());
   }
@@ -66,7 +82,9 @@ final class HostRuleEdit {
           "a host of a cluster cannot have a rule for all domains", "Protect each VM by its name.");
     }
     String pool = Objects.requireNonNull(rule.pool());
-    if (context.varve().pools().show(pool).kind() != PoolKind.VIRTUAL) {
+    boolean direct = Boolean.TRUE.equals(rule.direct());
+    if (!(direct && RecordsPool.isMissing(pool, context))
+        && context.varve().pools().show(pool).kind() != PoolKind.VIRTUAL) {
       throw ApiException.usage(
           "`pool` must be on virtual storage", "create one: varve pool create NAME DIR");
     }

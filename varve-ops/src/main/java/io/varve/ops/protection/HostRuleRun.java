@@ -25,12 +25,15 @@ import io.varve.engine.view.Mirrors;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.health.UpkeepFailure;
+import io.varve.ops.hook.Failure;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.HostRules;
 import io.varve.ops.policy.Membership;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.vm.SelfTestNames;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
@@ -66,6 +69,9 @@ public final class HostRuleRun {
   /// The request edits a stored rule, and names its retention at the destinations.
   private boolean namesRetention;
 
+  /// See [PolicyChange#freesMirrors].
+  private @Nullable Boolean freesMirrors;
+
   private final List<ProtectionReport> covered = new ArrayList<>();
   private final List<ProtectionReport> ended = new ArrayList<>();
   private final List<String> skipped = new ArrayList<>();
@@ -84,22 +90,45 @@ public final class HostRuleRun {
 
   static HostProtection protect(ProtectHost request, OperationContext context) throws IOException {
     HostRules store = store(request.libvirt(), context, domains -> domains.connection(null));
-    ProtectHost rule = HostRuleEdit.merge(request, store, context);
+    ProtectHost rule = HostRuleEdit.merge(request, store, context, true);
     ProtectionPlan shared = HostRuleEdit.check(rule, context);
     HostRuleRun run = new HostRuleRun(context, rule, request.dryRun(), false);
     run.namesRetention = request.destKeep() != null && store.rule().isPresent();
+    run.freesMirrors = PolicyChange.freesMirrors(request.direct(), request.freeMirrors());
     Map<String, String> domains = run.domains();
     if (!request.dryRun()) {
+      if (Boolean.TRUE.equals(rule.direct())) {
+        RecordsPool.createIfMissing(Objects.requireNonNull(rule.pool()), context);
+      }
       store.store(rule);
       shared.run(false).steps().stream()
           .filter(step -> step.problem() != null)
           .forEach(step -> context.warn(step.problem() + ". " + step.cure()));
     }
     HostProtection result = run.apply(domains, rule.except());
+    run.recordFailures(domains);
     if (request.pool() != null) {
       StorageAdvice.warnOfMirrorsElsewhere(context, result.vms(), request.pool());
     }
     return result;
+  }
+
+  /// A domain that could not be registered has no other finding until the next upkeep.
+  private void recordFailures(Map<String, String> domains) {
+    if (!dryRun) {
+      UpkeepFailure.replaceOfRule(
+          context,
+          domains.values().stream()
+              .map(address -> "domain " + HostRules.name(address))
+              .collect(Collectors.toSet()),
+          covered.stream()
+              .filter(each -> !each.ok() && !resolver.isRegistered(each.vm()))
+              .map(each -> event(each, ""))
+              .flatMap(each ->
+                  Stream.ofNullable(each.cause())
+                      .map(cause -> new Failure(each.subject(), cause, each.text(), each.cure())))
+              .toList());
+    }
   }
 
   /// @param otherwise chooses the connection if none is requested, and the system's has no rule
@@ -126,7 +155,9 @@ public final class HostRuleRun {
                     "there is no rule for the domains of " + store.libvirt(),
                     "List the rules and their connections: varve vm protect --all --show"));
     HostRuleRun run = new HostRuleRun(context, rule, request.dryRun(), false);
-    HostProtection result = run.apply(run.domains(), List.of("*"));
+    Map<String, String> domains = run.domains();
+    HostProtection result = run.apply(domains, List.of("*"));
+    run.recordFailures(domains);
     if (result.done() && result.ok()) {
       store.delete();
     }
@@ -381,6 +412,7 @@ public final class HostRuleRun {
     PolicyChange change =
         new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now);
     change.forecast = forecast;
+    change.freesMirrors = freesMirrors;
     change.namesRetention =
         namesRetention
             && !now.records().isUnprotected()

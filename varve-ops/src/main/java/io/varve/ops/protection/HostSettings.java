@@ -145,7 +145,7 @@ public record HostSettings(
 
   /// True if the VM took a setting from the rule, or would have if the rule had had it.
   public boolean inherits(Setting<?> setting) {
-    return rule != null && !own.contains(setting.word());
+    return rule != null && !Setting.withLaterOverrides(own).contains(setting.word());
   }
 
   List<StoredSchedule> schedules(ScheduleScope scope) {

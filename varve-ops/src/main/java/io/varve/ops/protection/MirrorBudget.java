@@ -34,7 +34,7 @@ final class MirrorBudget {
   /// @param domains the addresses by UUID of those that are new to the rule
   static MirrorBudget of(Map<String, String> domains, ProtectHost rule, OperationContext context) {
     MirrorBudget budget = new MirrorBudget();
-    if (domains.size() > 1) {
+    if (domains.size() > 1 && !Boolean.TRUE.equals(rule.direct())) {
       String pool = Objects.requireNonNull(rule.pool());
       Mirrors.Settings settings = new Mirrors.Settings(pool, List.of(), false, rule.plainMirror());
       domains.values().forEach(each -> budget.estimate(each, settings, context));
@@ -97,7 +97,8 @@ final class MirrorBudget {
                         each.vm,
                         ByteSize.human(space.peak()),
                         ByteSize.human(Math.max(0, space.available() - admitted))),
-                "Or free some space on its file system, or give the rule another --pool."));
+                "Or add --direct, which backs up to repositories without mirrors. Or free some"
+                    + " space on its file system, or give the rule another --pool."));
       }
     }
     return admitted;

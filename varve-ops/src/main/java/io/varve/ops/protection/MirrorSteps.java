@@ -7,6 +7,7 @@ import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmBackup;
 import io.varve.image.words.ShellWord;
@@ -17,6 +18,7 @@ import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.HostRules;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.vm.VmAddresses;
 import java.util.ArrayList;
@@ -65,8 +67,8 @@ record MirrorSteps(
     }
     if (!VmAddresses.isLibvirt(address)) {
       throw ApiException.usage(
-          "`leaveDisks` needs a libvirt domain whose disks are outside the pools",
-          "omit `leaveDisks`");
+          "`leaveDisks` and `direct` need a libvirt domain whose disks are outside the pools",
+          "omit them");
     }
     String successorOf = null;
     if (known != null) {
@@ -90,6 +92,9 @@ record MirrorSteps(
     }
     List<VmBackup.Source> sources = mirrors.sources(address);
     Mirrors.Settings settings = settings(change, before, sources);
+    if (settings.direct() && !inUpkeep && !change.isRestore) {
+      DirectSteps.requireRepositories(change.after.values(Setting.TO));
+    }
     requireReadable(request, settings, sources);
     Mirrors.Plan preview = mirrors.enable(address, successorOf, settings, true);
     String pool = Addresses.pool(preview.disks().getFirst().mirror());
@@ -116,7 +121,9 @@ record MirrorSteps(
         stored != null
             ? stored
             : new Mirrors.Settings(
-                RelocateHandlers.poolOrOnly(change.mirrorPool(), change.context),
+                change.after.get(Setting.DIRECT)
+                    ? RecordsPool.choose(change.mirrorPool(), change.context)
+                    : RelocateHandlers.poolOrOnly(change.mirrorPool(), change.context),
                 List.of(),
                 false,
                 false);
@@ -140,7 +147,8 @@ record MirrorSteps(
         before.pool(),
         List.copyOf(exclude),
         change.after.get(Setting.BITMAPS),
-        change.after.get(Setting.PLAIN_MIRROR));
+        change.after.get(Setting.PLAIN_MIRROR),
+        change.after.get(Setting.DIRECT));
   }
 
   /// Refuses the disks that can have no mirror. Its fixes repeat the request, and move no disk.
@@ -196,8 +204,20 @@ record MirrorSteps(
                   preview.vm(),
                   ByteSize.human(space.peak()),
                   ByteSize.human(space.available())),
-          "Free some space on its file system, or choose another pool: "
-              + RequestSettings.command(typed.toBuilder().leaveDisks(true).pool("OTHER").build()));
+          "Back it up to a repository without mirrors: %s. Or free some space on its file system, or choose another pool: %s"
+              .formatted(
+                  RequestSettings.command(
+                      typed.toBuilder()
+                          .direct(true)
+                          .to(
+                              !typed.to().isEmpty()
+                                      && typed.to().stream()
+                                          .allMatch(to -> Destination.repositoryIn(to).isPresent())
+                                  ? typed.to()
+                                  : List.of("repo::NAME"))
+                          .build()),
+                  RequestSettings.command(
+                      typed.toBuilder().leaveDisks(true).pool("OTHER").build())));
     }
   }
 
@@ -238,18 +258,14 @@ record MirrorSteps(
   }
 
   void add(ProtectionPlan plan) {
-    String text =
-        (preview.disks().getFirst().device().equals(VmBackup.NO_DISK)
-                ? "none, so only its definition and firmware state are saved; mirror "
-                : "leave in place; mirror ")
-            + preview.disks().stream()
-                .map(disk -> disk.device() + " as " + disk.mirror())
-                .collect(Collectors.joining(", "))
-            + size();
+    String text = settings.direct() ? describeDirect() : describe();
     plan.require(
         ProtectionPart.DISKS,
         text,
         () -> {
+          if (settings.direct()) {
+            RecordsPool.createIfMissing(settings.pool(), context);
+          }
           context.internals().mirrors().enable(address, successorOf, settings, false);
 
           return text;
@@ -278,27 +294,53 @@ record MirrorSteps(
             .sum();
     if (settings.bitmaps()) {
       preview.disks().stream()
-          .filter(disk -> !disk.supportsBitmap() && disk.kind() != VmBackup.Kind.MEDIUM)
+          .filter(disk -> disk.kind() == VmBackup.Kind.READ_ONLY_DISK)
           .forEach(disk ->
               plan.notes.add(
-                  "%s is %s, so it is always read in full"
-                      .formatted(
-                          disk.device(),
-                          disk.kind() == VmBackup.Kind.DISK ? "not qcow2" : "read-only")));
+                  "%s is read-only, so it is read in full while the VM runs"
+                      .formatted(disk.device())));
+      plan.notes.add(
+          "changes are tracked through QEMU's monitor, so libvirt marks a running domain as"
+              + " tainted; --no-bitmaps avoids that, and reads everything each time");
     } else if (tracked >= LARGE) {
       plan.notes.add(
-          "each snapshot reads up to %s of qcow2 disks; --bitmaps is recommended, which reads only the changes"
+          "each snapshot reads up to %s; --bitmaps is recommended, which reads only the changes"
               .formatted(ByteSize.human(tracked)));
-    }
-    if (tracked >= (settings.bitmaps() ? 1 : LARGE)) {
-      plan.notes.add(
-          "with a bitmap, reverting to an internal snapshot of libvirt can fail and leave the VM"
-              + " off");
     }
     if (settings.plain()) {
       plan.notes.add(
-          "the mirrors of encrypted disks are not encrypted, nor are the scratch files of a read");
+          settings.direct()
+              ? "encrypted disks are backed up decrypted, under the repository's password; the"
+                  + " scratch files of a read are not encrypted"
+              : "the mirrors of encrypted disks are not encrypted, nor are the scratch files of a"
+                  + " read");
     }
+  }
+
+  private boolean isDiskless() {
+    return preview.disks().getFirst().device().equals(VmBackup.NO_DISK);
+  }
+
+  private String describe() {
+    return (isDiskless()
+            ? "none, so only its definition and firmware state are saved; mirror "
+            : "leave in place; mirror ")
+        + preview.disks().stream()
+            .map(disk -> disk.device() + " as " + disk.mirror())
+            .collect(Collectors.joining(", "))
+        + size();
+  }
+
+  private String describeDirect() {
+    return (isDiskless()
+            ? "none, so only its definition and firmware state are saved"
+            : preview.disks().stream()
+                .map(Mirrors.Disk::device)
+                .collect(
+                    Collectors.joining(", ", "leave in place; back up ", " without a local copy")))
+        + (RecordsPool.isMissing(settings.pool(), context)
+            ? "; create pool %s in %s".formatted(settings.pool(), RecordsPool.folder(context))
+            : "");
   }
 
   private String size() {

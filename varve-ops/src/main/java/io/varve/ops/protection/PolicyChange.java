@@ -57,11 +57,30 @@ final class PolicyChange {
   /// that they record. Never true for a restore, or for a VM that is new to a rule.
   boolean namesRetention;
 
+  /// Null unless the request asks for direct backups. True if the user has confirmed the deletion
+  /// of the snapshots that only the mirrors have.
+  @Nullable Boolean freesMirrors;
+
   /// The VMs of one request share it.
   SpaceForecast forecast;
 
   PolicyChange(OperationContext context, ProtectVm request, Resolved now) {
-    this(context, request, now, RequestSettings.given(request, SettingOrigin.VM), false);
+    this(context, request, now, given(request, now), false);
+    freesMirrors = freesMirrors(request.direct(), request.freeMirrors());
+  }
+
+  private static Policy given(ProtectVm request, Resolved now) {
+    Policy given = RequestSettings.given(request, SettingOrigin.VM);
+    // A member of a rule returns to the rule's setting.
+    return request.unset().contains(Setting.BITMAPS.word()) && now.membership() != null
+        ? given
+        : RequestSettings.withDefaultTracking(
+            given, now.policy(), unset(request, given, now.membership() != null), SettingOrigin.VM);
+  }
+
+  /// See [#freesMirrors].
+  static @Nullable Boolean freesMirrors(@Nullable Boolean direct, @Nullable Boolean confirmed) {
+    return Boolean.TRUE.equals(direct) ? Boolean.TRUE.equals(confirmed) : null;
   }
 
   PolicyChange(
@@ -72,7 +91,11 @@ final class PolicyChange {
     this.given = given;
     this.isRestore = isRestore;
     this.forecast = new SpaceForecast(context, request.dryRun());
-    this.unset = unset(request, given, now.membership() != null);
+    this.unset =
+        unset(
+            request,
+            isRestore ? given : RequestSettings.given(request, SettingOrigin.VM),
+            now.membership() != null);
     Membership former = now.membership();
     Set<Setting<?>> own = new HashSet<>(Setting.INHERITABLE);
     own.removeIf(each -> !given.isSet(each) && (former == null || !former.own().contains(each)));
@@ -114,6 +137,7 @@ final class PolicyChange {
     Resolved known = new PolicyResolver(context).withVm(now, vm);
     PolicyChange change = new PolicyChange(context, request, known, given, isRestore);
     change.namesRetention = namesRetention;
+    change.freesMirrors = freesMirrors;
     change.forecast = forecast;
     return change;
   }
@@ -124,6 +148,7 @@ final class PolicyChange {
         new PolicyChange(
             context, request.toBuilder().leaveDisks(true).build(), now, given, isRestore);
     change.namesRetention = namesRetention;
+    change.freesMirrors = freesMirrors;
     change.forecast = forecast;
     return change;
   }
@@ -174,6 +199,7 @@ final class PolicyChange {
   boolean asksForMirrors() {
     Mirrors.Domain domain = now.domain();
     return request.leaveDisks()
+        || Boolean.TRUE.equals(request.direct())
         || (membership != null
             && now.records().mirrors() == null
             && domain != null

@@ -5,6 +5,7 @@ import io.varve.api.copy.ForgetReplicas;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.UnprotectVm;
+import io.varve.backup.ChunkCache;
 import io.varve.engine.Copies;
 import io.varve.engine.Varve;
 import io.varve.engine.model.Schedule;
@@ -23,6 +24,7 @@ import io.varve.ops.policy.ProtectionRecords;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 
 /// Plans the end of a VM's protection. No snapshot or replica is deleted.
@@ -86,9 +88,16 @@ final class ProtectionEnd {
           "remove Varve's bitmaps and checkpoints",
           () -> {
             mirrors.cleanUp(vm);
+            Optional<UUID> id = context.internals().vmDirectory().id(vm);
+            if (id.isPresent()) {
+              ChunkCache.delete(context.home(), id.get());
+            }
             return "the domain has no bitmap or checkpoint of Varve";
           });
-      plan.notes.add("its mirrors stay; to delete only them: varve vm delete " + vm);
+      plan.notes.add(
+          (mirrors.settings(vm).orElseThrow().direct() ? "its records stay" : "its mirrors stay")
+              + "; to delete only them: varve vm delete "
+              + vm);
     }
     noteWhatRemains(plan, varve, view);
     return plan;

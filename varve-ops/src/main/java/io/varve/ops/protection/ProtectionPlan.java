@@ -14,9 +14,11 @@ import io.varve.engine.VarveException;
 import io.varve.ops.Problems;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// The steps that change a VM's protection. Each is idempotent, so an interrupted request needs no
@@ -35,6 +37,8 @@ final class ProtectionPlan {
 
   /// By the position of the step.
   private final Map<Integer, ProtectionStep> predicted = new HashMap<>();
+
+  private final Set<ProtectionPart> failed = EnumSet.noneOf(ProtectionPart.class);
 
   final List<String> notes = new ArrayList<>();
   final List<String> authorizedKeys = new ArrayList<>();
@@ -77,6 +81,11 @@ final class ProtectionPlan {
     steps.add(new Step(part, text, false, action));
   }
 
+  /// True if an earlier step of this part has failed.
+  boolean hasFailed(ProtectionPart part) {
+    return failed.contains(part);
+  }
+
   /// Makes a dry run report that the step which was added last will fail.
   void predictFailure(String reason, String cure) {
     Step last = steps.getLast();
@@ -94,6 +103,9 @@ final class ProtectionPlan {
               ? predicted.getOrDefault(
                   results.size(), new ProtectionStep(step.part, step.text, null, null))
               : run(step));
+      if (results.getLast().problem() != null) {
+        failed.add(step.part);
+      }
     }
     boolean ok = results.stream().allMatch(each -> each.problem() == null);
     return new ProtectionReport(

@@ -13,24 +13,19 @@ import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
-import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneChange.Effect;
-import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
-import io.varve.ops.health.UpkeepFailure;
-import io.varve.ops.hook.Failure;
 import io.varve.ops.io.SystemdUnit;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
@@ -43,10 +38,8 @@ import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.scrub.ScrubHandlers;
-import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -62,8 +55,6 @@ final class ProtectionPlanner {
   static final String NO_TIMER =
       "no systemd timer serves this Varve home directory: run 'varve upkeep' every 15 minutes"
           + " from cron";
-
-  static final String NONE_DUE = "none is due";
 
   private static final String SCRUB_INTERVAL = "30d";
 
@@ -225,6 +216,10 @@ final class ProtectionPlanner {
     }
   }
 
+  private boolean isDirect() {
+    return change.after.get(Setting.DIRECT);
+  }
+
   /// Adds the steps that follow those for the disks.
   private ProtectionPlan protect(
       ProtectionPlan plan,
@@ -249,14 +244,22 @@ final class ProtectionPlanner {
     HistorySteps history = new HistorySteps(gate, plan, List.copyOf(disks), destinations, away);
     HistorySteps.Division division =
         changesHistory(current)
-            ? history.divide(keep, change.after.get(Setting.DEST_KEEP).orElse(null), budget.get())
+            ? history.divide(
+                keep,
+                change.after.get(Setting.DEST_KEEP).orElse(null),
+                isDirect() ? null : budget.get())
             : new HistorySteps.Division(current.history(), null);
     Schedule after = schedule(plan, current, keep, division);
-    history.addEffects(current, after);
-    scrub(plan, destinations);
+    history.addEffects(current, isDirect() ? DirectSteps.withRetentionOfBackups(after) : after);
+    if (!isDirect()) {
+      scrub(plan, destinations);
+    }
     transfers(plan, replicas, destinations);
     history.add(keep, division);
     history.noteFormerDestinations(current);
+    if (isDirect() && !inUpkeep && current.mirrors() != null) {
+      new MirrorRemoval(context, plan, destinations).add(change.freesMirrors);
+    }
     bootTests.add(current.bootTest(), excluded);
     return plan;
   }
@@ -268,14 +271,34 @@ final class ProtectionPlanner {
       return;
     }
     timer(plan, context);
-    plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
+    if (!isDirect()) {
+      plan.attempt(
+          ProtectionPart.SNAPSHOT,
+          "take a snapshot if one is due",
+          () -> DueSnapshot.take(context, plan.vm(), pools().getFirst()));
+    } else if (!destinations.isEmpty()) {
+      plan.attempt(
+          ProtectionPart.SNAPSHOT,
+          "back it up if that is due",
+          () -> {
+            destinations.forEach(to ->
+                context.varve().copies().follow(ProtectionRecords.subject(plan.vm()), to, true));
+            return DueSnapshot.take(context, plan.vm(), pools().getFirst());
+          });
+    }
     ProtectionRecords current = change.now.records();
-    forecast.snapshot(plan, current.schedule() == null);
+    if (!isDirect()) {
+      forecast.snapshot(plan, current.schedule() == null);
+    }
     replicas.add(destinations, current.to(), to -> forecast.transfer(plan, to));
     StorageAdvice.noteRedundancy(
         plan,
         new CopyPlacement(context)
-            .of(sources.isEmpty() ? disks : sources.keySet(), sources, _ -> destinations));
+            .of(
+                sources.isEmpty() ? disks : sources.keySet(),
+                sources,
+                isDirect(),
+                _ -> destinations));
   }
 
   /// A request for something else is not refused because of a rule that is already in force.
@@ -463,11 +486,12 @@ final class ProtectionPlanner {
         ScheduleHandlers.merged(set, ScheduleSubject.vm(plan.vm()), before).withHistory(history);
     Long fitting = division.shortenedTo();
     String text =
-        "a %ssnapshot every %s%s; keep %s"
+        "a %s every %s%s%s; keep %s"
                 .formatted(
-                    after.quiesce() ? "quiesced " : "",
+                    isDirect() ? "backup" : after.quiesce() ? "quiesced snapshot" : "snapshot",
                     after.every().words(),
                     after.at() == null ? "" : " at " + after.at(),
+                    isDirect() && after.quiesce() ? ", quiesced if the guest has an agent" : "",
                     keep.words())
             + (fitting == null ? "" : ", of which the VM keeps the newest " + fitting);
     plan.require(
@@ -521,43 +545,5 @@ final class ProtectionPlanner {
           }
           return timer.unit() + " is running";
         });
-  }
-
-  private String snapshot(ProtectionPlan plan) {
-    List<UpkeepEvent> events = new ArrayList<>();
-    Internals.of(varve)
-        .vmSchedules()
-        .runFor(plan.vm(), events::add, SharedUpkeep.snapshotHooks(context, context::warn));
-    List<Failure> failures =
-        events.stream()
-            .filter(event ->
-                event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL)
-            .map(event ->
-                new Failure(
-                    event.subject(),
-                    Objects.requireNonNullElse(event.cause(), FailureCause.UNKNOWN),
-                    event.text(),
-                    event.cure()))
-            .toList();
-    if (!events.isEmpty()) {
-      UpkeepFailure.replace(context, plan.vm(), pools().getFirst(), failures);
-    }
-    if (!failures.isEmpty()) {
-      throw ProtectionPlan.failure(failures.getFirst().message(), failures.getFirst().cure());
-    }
-    if (Internals.of(varve).mirrors().settings(plan.vm()).isPresent()) {
-      // Excluding a disk, or including it again, makes no scheduled snapshot due.
-      VmView vm = Internals.of(varve).rollbacks().inspect(plan.vm());
-      VmSnapshotView newest = vm.snapshots().isEmpty() ? null : vm.snapshots().getLast();
-      if (newest != null && !(newest.excluded().isEmpty() && newest.detached().isEmpty())) {
-        return DiskRemoval.takeSnapshot(context, vm, "disks");
-      }
-    }
-    return events.isEmpty()
-        ? NONE_DUE
-        : events.stream()
-            .map(event -> event.text().replaceFirst("[.]$", ""))
-            .distinct()
-            .collect(Collectors.joining("; "));
   }
 }

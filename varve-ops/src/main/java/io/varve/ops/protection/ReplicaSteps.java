@@ -17,6 +17,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.TimeSpan;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.view.DirectVms;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
@@ -29,6 +31,7 @@ import io.varve.ops.peer.PeerLink;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.repository.RepositoryTarget;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
@@ -76,7 +79,11 @@ record ReplicaSteps(
                   e.code() == ProblemCode.DESTINATION_AWAY
                       ? Absences.read(context).at(Destinations.parse(to)).orElse(null)
                       : null;
-              if (entry == null || !entry.isExcused()) {
+              // The rule may not have given the other VMs their limit yet.
+              if (entry == null
+                  || !(entry.isExcused()
+                      || (isAway(Destinations.parse(to))
+                          && entry.due().isAfter(context.clock().instant())))) {
                 throw e;
               }
               absent.add(to);
@@ -193,8 +200,20 @@ record ReplicaSteps(
     Copies copies = context.varve().copies();
     boolean added = copies.follow(what, to, true);
     // The transfer would repeat a read that has just failed.
-    if (context.internals().mirrors().settings(plan.vm()).isPresent()
-        && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
+    Mirrors.Settings mirrors = context.internals().mirrors().settings(plan.vm()).orElse(null);
+    boolean direct = mirrors != null && mirrors.direct();
+    if (direct
+        && plan.hasFailed(ProtectionPart.SNAPSHOT)
+        && context
+            .internals()
+            .directVms()
+            .last(plan.vm(), to)
+            .filter(DirectVms.Backup::current)
+            .isEmpty()
+        && !isAway(Destinations.parse(to))) {
+      throw ProtectionPlan.failure(to + " has no current backup", "Upkeep tries again.");
+    }
+    if (mirrors != null && !direct && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
       throw ProtectionPlan.failure(
           "there is no snapshot to send to " + to, "Upkeep sends the first one.");
     }
@@ -204,7 +223,11 @@ record ReplicaSteps(
       }
     }
     Transfers result =
-        CopyHandlers.send(new SendDisks(what, to, true, true, null, false, false), context);
+        CopyHandlers.send(
+            new SendDisks(what, to, true, true, null, false, false),
+            RepositoryTarget.Options.MANUAL,
+            direct ? Copies.Snapshotting.UNLESS_SCHEDULED : Copies.Snapshotting.NEVER,
+            context);
     result.copies().forEach(each -> plan.notes.addAll(each.warnings()));
     if (!result.failed().isEmpty()) {
       FailedTransfer failure = result.failed().getFirst();
@@ -219,7 +242,7 @@ record ReplicaSteps(
       }
     }
     long bytes = result.copies().stream().mapToLong(Transfer::sentBytes).sum();
-    return "%s has @%s; %s sent"
-        .formatted(to, result.copies().getFirst().snapshot(), ByteSize.human(bytes));
+    return "%s has @%s".formatted(to, result.copies().getFirst().snapshot())
+        + (direct && bytes == 0 ? "" : "; %s sent".formatted(ByteSize.human(bytes)));
   }
 }

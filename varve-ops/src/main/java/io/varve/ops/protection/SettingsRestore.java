@@ -196,8 +196,16 @@ public final class SettingsRestore {
     if (present == null) {
       place.except(former.except()).pool(request.pool());
     }
+    ProtectHost wanted = RequestSettings.withSettings(place.build(), policy);
+    // Without a value, direct backups would get bitmaps.
     ProtectHost rule =
-        HostRuleEdit.merge(RequestSettings.withSettings(place.build(), policy), store, context);
+        HostRuleEdit.merge(
+            policy.get(Setting.BITMAPS) || !policy.get(Setting.DIRECT)
+                ? wanted
+                : RequestSettings.withoutBitmaps(wanted),
+            store,
+            context,
+            false);
     if (!rule.equals(present)) {
       ProtectionPlan timer = HostRuleEdit.check(rule, context);
       if (!request.dryRun()) {

@@ -13,10 +13,13 @@ import io.varve.api.vm.ImageAction;
 import io.varve.api.vm.OriginalImage;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Mode;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.view.Mirrors;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.LibvirtDomains;
@@ -24,6 +27,7 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.pool.BackupPoolGuard;
+import io.varve.ops.repository.RepositoryArchive;
 import io.varve.ops.repository.SelectedBackup;
 import java.io.Closeable;
 import java.io.IOException;
@@ -112,6 +116,25 @@ public final class RestoreHandlers {
       throw ApiException.usage(
           "`toOriginal` excludes `live`, `failback`, `disksOnly` and `as`", "omit them");
     }
+    if (request.replace()
+        && !request.toOriginal()
+        && context
+            .internals()
+            .mirrors()
+            .settings(vm)
+            .filter(Mirrors.Settings::direct)
+            .isPresent()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' is backed up directly, so it has no disks in a pool to replace".formatted(vm),
+          ("Restore its own images: varve vm restore %s%s --to-original. To run it from a pool"
+               + " instead, undefine its domain, and delete its records, which leaves its backups:"
+               + " varve vm delete %s")
+              .formatted(
+                  ShellWord.of(request.source()),
+                  request.snapshot() == null ? "" : "@" + request.snapshot(),
+                  vm));
+    }
     Restores.Place place = place(request, vm, context);
     String pool = place.pool();
     Restores.Spec requested =
@@ -175,7 +198,7 @@ public final class RestoreHandlers {
     if (request.toOriginal() && given == null) {
       if (context.varve().vms().list().stream().noneMatch(each -> each.name().equals(vm))) {
         throw ApiException.usage(
-            "VM '%s' is not registered, so its mirrors need a pool".formatted(vm),
+            "VM '%s' is not registered, so its records or mirrors need a pool".formatted(vm),
             "name one with `pool`");
       }
       Restores.Place own = context.internals().restores().placeOf(vm);
@@ -357,6 +380,12 @@ public final class RestoreHandlers {
         throws IOException {
       return new ReplicaExports(reader, disks, this::connect, context::warn, spec.allowDamage())
           .serve(socket);
+    }
+
+    @Override
+    public Restores.@Nullable Archive archive() {
+      SelectedBackup backup = SelectedBackup.parse(spec.source());
+      return backup == null ? null : new RepositoryArchive(context, backup);
     }
 
     @Override

@@ -61,11 +61,10 @@ public final class VerificationHandlers {
             libvirt(request.libvirt(), request.vm(), request.repository(), context),
             RestoreHandlers.devices(request.exclude()),
             repository(request.repository(), request.pool()));
+    BackupVerification backups = new BackupVerification(context);
+    spec = backups.resolve(spec);
     Verifications.Outcome outcome =
-        context
-            .internals()
-            .verifications()
-            .verify(spec, request.snapshot(), new BackupVerification(context));
+        context.internals().verifications().verify(spec, request.snapshot(), backups);
     Verifications.Result result = outcome.result();
     context.concerns(result.pool());
     return new VerifiedVm(

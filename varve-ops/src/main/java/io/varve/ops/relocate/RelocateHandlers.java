@@ -27,6 +27,7 @@ import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.pool.CopyPlacement;
+import io.varve.ops.pool.RecordsPool;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -107,6 +108,15 @@ public final class RelocateHandlers {
         pool == null && all.size() == 1 && new CopyPlacement(context).isBackupPool(all.getFirst());
     if (pool == null && (all.size() > 1 || onlyBackups)) {
       pool = context.internals().hypervisors().poolOf(address).orElse(null);
+    }
+    if (pool == null
+        && onlyBackups
+        && RecordsPool.is(context.varve().pools().show(all.getFirst()), context)) {
+      throw ApiException.usage(
+          "`pool` is missing, and the only pool, %s, is for the records of direct backups"
+              .formatted(all.getFirst()),
+          "create one for the disks: varve pool create main DIR; or leave them in place with"
+              + " --direct");
     }
     if (pool == null && onlyBackups) {
       throw ApiException.usage(

@@ -88,14 +88,21 @@ public final class RepositoryAccess {
     return entry;
   }
 
-  /// Reads all backups of a repository.
+  /// Reads the backups of a repository, without the states that restores have saved.
   public static ReplicaReader read(OperationContext context, String name) throws IOException {
     return read(
         open(context, name, null),
         list -> {
           list.damage().forEach(context::warn);
-          return list.backups();
+          return list.backups().stream().filter(each -> !each.isSaved()).toList();
         });
+  }
+
+  /// Reads the states that restores have saved; see [Backup#isSaved].
+  public static ReplicaReader readSaved(OperationContext context, String name) throws IOException {
+    return read(
+        open(context, name, null),
+        list -> list.backups().stream().filter(Backup::isSaved).toList());
   }
 
   /// Reads the backups with these ids.

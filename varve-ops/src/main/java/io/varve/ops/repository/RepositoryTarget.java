@@ -15,13 +15,16 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.OperationContext;
 import io.varve.ops.retention.RetentionGate;
 import java.io.IOException;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -76,6 +79,39 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
       }
       return write(source);
     }
+  }
+
+  /// See [Repository#prepare].
+  public List<String> prepare(String vm, UUID id, Map<UUID, Long> generations, boolean takeOver)
+      throws IOException {
+    try {
+      return repository.prepare(vm, id, generations, takeOver);
+    } catch (StoreException e) {
+      if (e.code() != ProblemCode.NO_SPACE) {
+        throw e;
+      }
+      // Not even the lock fits. The backup itself then tries to free some space.
+      return repository.list().backups().stream()
+          .filter(each -> each.manifest().source().equals(id))
+          .map(each -> each.manifest().snapshot())
+          .toList();
+    }
+  }
+
+  /// True if the newest backup of a VM has this snapshot, and is intact as far as that is known.
+  ///
+  /// @param settings replace those in the backup; null to keep them
+  public boolean confirm(UUID vm, UUID snapshot, @Nullable String settings) throws IOException {
+    Backup newest = repository.newest(vm, snapshot);
+    if (newest != null) {
+      if (settings != null) {
+        repository.replaceSettings(newest, settings);
+      }
+      options.results.accept(
+          new Repository.Written(
+              newest, new Stored(false, Map.of(), List.of(), 0, Map.of()), List.of()));
+    }
+    return newest != null;
   }
 
   /// Returns true if it has deleted backups.
@@ -141,9 +177,22 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
 
   /// The retention that a VM's policy has for this repository; null for none.
   private @Nullable Keep policy(@Nullable Schedule schedule) {
-    return schedule == null || schedule.history().destKeep() == null || !isFollowed(schedule)
-        ? null
-        : schedule.history().destKeep();
+    if (schedule == null) {
+      return null;
+    }
+    Keep keep = schedule.history().destKeep();
+    if (keep == null
+        && !schedule.keep().isNone()
+        && context
+            .internals()
+            .mirrors()
+            .settings(schedule.subject().name())
+            .filter(Mirrors.Settings::direct)
+            .isPresent()) {
+      // The backups are its only history.
+      keep = schedule.keep();
+    }
+    return keep == null || !isFollowed(schedule) ? null : keep;
   }
 
   private Repository.Retention retention(Source source) {

@@ -21,7 +21,9 @@ public final class MirrorSettings {
     Mirrors mirrors = context.internals().mirrors();
     List<VmDirectory.Listing> mirrored =
         context.internals().vmDirectory().list().stream()
-            .filter(vm -> selected.test(vm) && mirrors.settings(vm.name()).isPresent())
+            .filter(vm ->
+                selected.test(vm)
+                    && mirrors.settings(vm.name()).filter(it -> !it.direct()).isPresent())
             .toList();
     if (mirrored.isEmpty()) {
       return;

@@ -14,6 +14,7 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.replica.Destination;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.DirectTransfers;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.time.ZoneId;
@@ -35,7 +36,7 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
     if (context.caller().has(Permission.ADMINISTER)) {
       attempt(FailureCause.Step.SCRUB, () -> verify(home, entry, backUp));
     }
-    if (entry.settings().autoPrune()) {
+    if (entry.settings().autoPrune() && !DirectTransfers.isFirstBackupUnfinished(context, to)) {
       attempt(FailureCause.Step.PRUNE, () -> prune(entry));
     }
   }

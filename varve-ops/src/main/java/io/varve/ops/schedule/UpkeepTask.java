@@ -28,6 +28,7 @@ import io.varve.ops.job.FreedSpace;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.StalledJobs;
 import io.varve.ops.machine.LibvirtWarnings;
+import io.varve.ops.policy.OptionalQuiescing;
 import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.SharedUpkeep;
@@ -193,10 +194,12 @@ final class UpkeepTask {
             .runWithoutPulls(
                 pool,
                 dryRun,
-                event -> {
-                  events.add(event);
-                  log.scheduled(event);
-                },
+                OptionalQuiescing.excusing(
+                    context,
+                    event -> {
+                      events.add(event);
+                      log.scheduled(event);
+                    }),
                 SharedUpkeep.snapshotHooks(context, log::hookFailed));
     if (!dryRun && pool == null) {
       UpkeepRecord.write(context, true);

@@ -18,6 +18,7 @@ import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.copy.DirectUpkeep;
 import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.job.FreedSpace;
@@ -43,6 +44,7 @@ import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -75,6 +77,15 @@ final class UpkeepWork implements AutoCloseable {
   /// The VMs whose pull has failed. It is too costly to repeat every minute.
   private final Set<String> postponed = ConcurrentHashMap.newKeySet();
 
+  /// The repositories that each worker has open for direct backups.
+  private final Map<Thread, DirectUpkeep> direct = new ConcurrentHashMap<>();
+
+  /// The care of the repositories waits for the direct backups, which write to all of them.
+  private final AtomicBoolean careWaits = new AtomicBoolean();
+
+  /// A direct backup that becomes due during a prune waits for the next check of the schedules.
+  private final AtomicInteger caring = new AtomicInteger();
+
   /// Only one thread at a time plans transfers.
   private final Object planning = new Object();
 
@@ -94,8 +105,13 @@ final class UpkeepWork implements AutoCloseable {
     this.pool = pool;
     this.log = log;
     this.replication = new FollowedReplication(context, pool, log::replicated);
-    this.queue =
-        new WorkQueue(() -> log.attempt("replication", replication::disconnect), this::crashed);
+    this.queue = new WorkQueue(() -> log.attempt("replication", this::disconnect), this::crashed);
+  }
+
+  private void disconnect() throws IOException {
+    try (DirectUpkeep _ = direct.remove(Thread.currentThread())) {
+      replication.disconnect();
+    }
   }
 
   void submitAll(List<VmSchedules.Pull> due) throws IOException {
@@ -106,7 +122,10 @@ final class UpkeepWork implements AutoCloseable {
       tasks.add(
           maintenance(
               "lock", name, WorkQueue.SLOW, () -> exclusively(name, () -> extendLocks(name))));
-      tasks.add(repositoryCare(name));
+    }
+    careWaits.set(due.stream().anyMatch(VmSchedules.Pull::direct));
+    if (!careWaits.get()) {
+      tasks.addAll(repositoryCare());
     }
     tasks.addAll(jobTasks());
     tasks.add(maintenance("scrub", "checksums", CHECK_PATIENCE, this::scrub));
@@ -144,6 +163,10 @@ final class UpkeepWork implements AutoCloseable {
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       throw new CancellationException("upkeep was interrupted");
+    }
+    if (!queue.isCancelled() && careWaits.getAndSet(false)) {
+      queue.submit(repositoryCare());
+      return await(tick);
     }
     if (!queue.isCancelled() && overtaken.getAndSet(false)) {
       queue.submit(Stream.concat(jobTasks().stream(), Stream.of(bootTests())).toList());
@@ -211,6 +234,7 @@ final class UpkeepWork implements AutoCloseable {
       String lane = "pull " + pull.pool();
       // The queue would drop the task while the last one is ending.
       if (!postponed.contains(pull.vm())
+          && !(pull.direct() && caring.get() > 0)
           && !queue.has(task -> task.covers(lane, pull.disks()))
           && pulling.add(pull.vm())) {
         tasks.add(
@@ -240,7 +264,10 @@ final class UpkeepWork implements AutoCloseable {
                   .pull(
                       pull,
                       listener.andThen(events::add),
-                      SharedUpkeep.snapshotHooks(context, log::hookFailed)));
+                      SharedUpkeep.snapshotHooks(context, log::hookFailed),
+                      direct
+                          .computeIfAbsent(Thread.currentThread(), _ -> new DirectUpkeep(context))
+                          .reportingTo(listener)));
     } finally {
       if (events.stream().noneMatch(each -> each.kind() == UpkeepEvent.Kind.TAKEN)) {
         postponed.add(vm);
@@ -321,15 +348,26 @@ final class UpkeepWork implements AutoCloseable {
     }
   }
 
+  private List<Task> repositoryCare() throws IOException {
+    return pool == null
+        ? RepositoryAccess.of(context).names().stream().map(this::repositoryCare).toList()
+        : List.of();
+  }
+
   /// It has the lane of the repository's backups, which therefore wait for it and it for them.
   private Task repositoryCare(String repository) {
     Destination to = Destinations.ofRepository(repository);
     WorkQueue.Step care =
         () -> {
           // This worker may still have the lock of its last backup.
-          replication.disconnect();
+          disconnect();
           RepositoryCare steps = new RepositoryCare(context, log, to);
-          exclusively(repository, () -> steps.run(() -> backUpAgain(to)));
+          caring.incrementAndGet();
+          try {
+            exclusively(repository, () -> steps.run(() -> backUpAgain(to)));
+          } finally {
+            caring.decrementAndGet();
+          }
         };
     return new Task(
         to.toString(),

@@ -22,6 +22,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.NameFilter;
@@ -48,6 +49,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -214,6 +216,7 @@ public final class Overviews {
     List<VmSnapshotView> usable =
         vm.snapshots().stream().filter(each -> each.problem() == null).toList();
     VmSnapshot newest = usable.isEmpty() ? null : VmResults.of(usable.getLast());
+    NewestReplica replica = replica(addresses);
     return new OverviewRow(
         SubjectKind.VM,
         vm.name(),
@@ -221,8 +224,12 @@ public final class Overviews {
         addresses,
         usable.size(),
         disks.stream().mapToInt(DiskView::depth).max().orElse(0),
-        newest == null ? null : snapshot(newest.name(), newest.created(), newest.reached()),
-        replica(addresses),
+        directBackup(vm.name(), replica)
+            .orElse(
+                newest == null
+                    ? null
+                    : snapshot(newest.name(), newest.created(), newest.reached())),
+        replica,
         held(addresses),
         Stream.concat(Stream.of(vm.problem()), disks.stream().map(DiskView::problem))
             .filter(Objects::nonNull)
@@ -259,6 +266,23 @@ public final class Overviews {
         protection.of(null, addresses),
         null,
         null);
+  }
+
+  /// A VM with direct backups is reverted to those.
+  private Optional<NewestSnapshot> directBackup(String vm, @Nullable NewestReplica replica) {
+    return replica != null
+            && context
+                .internals()
+                .mirrors()
+                .settings(vm)
+                .filter(Mirrors.Settings::direct)
+                .isPresent()
+        ? context
+            .internals()
+            .directVms()
+            .last(vm, replica.to())
+            .map(backup -> snapshot(backup.name(), backup.taken(), null))
+        : Optional.empty();
   }
 
   private NewestSnapshot snapshot(String name, Instant created, @Nullable Consistency consistency) {

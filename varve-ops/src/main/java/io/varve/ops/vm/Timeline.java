@@ -25,6 +25,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
+import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -130,17 +131,25 @@ final class Timeline {
 
   private void read(Destination from) throws IOException {
     try (ReplicaReader reader = ReplicaLinks.read(context, from, true)) {
-      ReplicaInventory inventory = reader.list();
-      List<String> sequence = new ArrayList<>();
-      for (Histories.State state : histories.stored(vm, inventory)) {
-        Entry entry = entry(state);
-        entry.copies.put(
-            from.toString(), new Copy(from, inventory, Objects.requireNonNull(state.stored())));
-        sequence.add(entry.id());
+      add(from, reader.list());
+    }
+    if (from.isRepository() && context.internals().mirrors().settings(vm.name()).isPresent()) {
+      try (ReplicaReader saved = RepositoryAccess.readSaved(context, from.name())) {
+        add(from, saved.list());
       }
-      sequences.add(sequence);
     }
     sources.add(new TimelineSource(from.toString(), null, null));
+  }
+
+  private void add(Destination from, ReplicaInventory inventory) {
+    List<String> sequence = new ArrayList<>();
+    for (Histories.State state : histories.stored(vm, inventory)) {
+      Entry entry = entry(state);
+      entry.copies.put(
+          from.toString(), new Copy(from, inventory, Objects.requireNonNull(state.stored())));
+      sequence.add(entry.id());
+    }
+    sequences.add(sequence);
   }
 
   private Entry entry(Histories.State state) {

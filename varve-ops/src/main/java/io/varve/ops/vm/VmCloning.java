@@ -32,6 +32,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +45,21 @@ final class VmCloning {
       Authorization.requirePool(context.caller(), request.targetPool());
     }
     CloneSeries series = CloneSeries.of(request, context);
+    DirectJobs.requireLocal(
+        context,
+        request.vm(),
+        request.snapshot(),
+        "clone",
+        (from, backup) ->
+            "varve vm restore %s/%s@%s --as %s --pool %s"
+                    .formatted(
+                        from,
+                        request.vm(),
+                        backup,
+                        series.all().getFirst(),
+                        Objects.requireNonNullElseGet(
+                            request.targetPool(), () -> DirectJobs.poolForDisks(context)))
+                + DirectJobs.connection(context, request.vm()));
     Seeds seeds = seeds(request, series.all(), context);
     DomainAdoptions adoptions =
         DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);

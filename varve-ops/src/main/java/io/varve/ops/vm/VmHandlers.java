@@ -22,6 +22,7 @@ import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
+import io.varve.backup.ChunkCache;
 import io.varve.engine.Varve;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
@@ -60,6 +61,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
@@ -78,7 +80,11 @@ public final class VmHandlers {
       DeleteVm request, OperationContext context, DeleteListener listener) throws IOException {
     Optional<String> domain =
         context.internals().vmDirectory().guest(request.vm()).map(VmDirectory.Guest::uuid);
+    Optional<UUID> id = context.internals().vmDirectory().id(request.vm());
     VmDeletion result = VmDeleting.of(request, context).run();
+    if (id.isPresent()) {
+      ChunkCache.delete(context.home(), id.get());
+    }
     if (domain.isPresent() && result.mirrored() == null) {
       listener.deleted(context, domain.get());
     }
@@ -117,9 +123,12 @@ public final class VmHandlers {
     handlers.add(VmOperations.PREVIEW_FLATTEN, VmFlattenings::preview);
     handlers.add(VmOperations.DELETE, (q, context) -> delete(q, context, listener));
     handlers.add(VmOperations.PREVIEW_DELETE, (q, context) -> VmDeleting.of(q, context).preview());
-    handlers.add(VmOperations.DELETE_SNAPSHOT, (q, context) -> VmDeleting.of(q, context).run());
     handlers.add(
-        VmOperations.PREVIEW_DELETE_SNAPSHOT, (q, context) -> VmDeleting.of(q, context).preview());
+        VmOperations.DELETE_SNAPSHOT,
+        (q, context) -> VmDeleting.of(DirectJobs.requireDeletable(q, context), context).run());
+    handlers.add(
+        VmOperations.PREVIEW_DELETE_SNAPSHOT,
+        (q, context) -> VmDeleting.of(DirectJobs.requireDeletable(q, context), context).preview());
   }
 
   /// Names the VM's pools in the audit record.
@@ -208,6 +217,9 @@ public final class VmHandlers {
             Enums.convert(
                 Objects.requireNonNullElse(request.kind(), RequestedKind.AUTO),
                 SnapshotKindChoice.class));
+    if (DirectJobs.isDirect(context, request.vm())) {
+      return DirectJobs.snapshot(request, spec, remark, context);
+    }
     DomainAdoptions adoptions =
         DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);
     adoptions.requireFreeSnapshot(request.name());
@@ -225,6 +237,7 @@ public final class VmHandlers {
     if (request.toOriginal()) {
       return new OriginalRevert(request, context).preview();
     }
+    DirectJobs.requireRevertible(request, context);
     VmMoves.requireReachable(context, request.vm());
     VmReverts revert = new VmReverts(request, context);
     VmRevertPreview preview = revert.preview();
@@ -238,6 +251,7 @@ public final class VmHandlers {
     if (request.toOriginal()) {
       return new OriginalRevert(request, context).run();
     }
+    DirectJobs.requireRevertible(request, context);
     VmMoves.fetch(context, request.vm(), false);
     VmReverts revert = new VmReverts(request, context).withSnapshot();
     BitmapWarnings bitmaps = revert.bitmaps();

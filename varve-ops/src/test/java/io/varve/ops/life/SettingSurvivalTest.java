@@ -67,6 +67,7 @@ final class SettingSurvivalTest {
       case EXCLUDE -> new Sample("exclude", List.of("vdb"), List.of("vdb"), true);
       case TAKE_IN -> new Sample("takeIn", "auto");
       case BITMAPS -> new Sample("bitmaps", true, yes, true);
+      case DIRECT -> new Sample("direct", true, yes, true);
       case PLAIN_MIRROR -> new Sample("plainMirror", true, yes, true);
     };
   }

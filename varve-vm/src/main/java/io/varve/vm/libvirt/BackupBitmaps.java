@@ -1,171 +1,222 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.ffi.libvirt.LibvirtBackup;
-import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmStorage;
+import io.varve.vm.qmp.DirtyBitmaps;
 import java.nio.charset.StandardCharsets;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
-import org.w3c.dom.Document;
-import org.w3c.dom.Element;
 
-/// The dirty bitmaps of one owner. Two names alternate, so they can be removed without any record.
+/// The dirty bitmaps of one owner, in the memory of a running QEMU (ADR 77).
 ///
-/// libvirt refuses to undefine a domain that has checkpoints, so their records exist only during a
-/// request.
-record BackupBitmaps(Domain domain, UUID owner) {
+/// Each reading adds a bitmap with a unique name before its instant, and copies the previous one
+/// after it, so no write falls between the two. The previous one records until the next reading,
+/// which keeps its token valid if this reading fails.
+final class BackupBitmaps {
+
   /// Older versions revert an internal snapshot within the same QEMU, which a bitmap misses.
   private static final long RESTARTS_ON_REVERT = 8_000_000;
 
+  /// The suffixes of an image's top node. libvirt may omit the format node of a raw image.
+  private static final List<String> TOP_NODES = List.of("format", "slice-sto", "storage");
+
+  /// @param nodes the block node of each tracked disk, by device
   /// @param base the bitmap that has all changes since the last reading, or null
-  /// @param next the bitmap to start, or null
   /// @param reason why there is no `base`, although one was requested
   record Plan(
+      Map<String, String> nodes,
       @Nullable String base,
-      @Nullable String next,
       @Nullable String token,
       @Nullable String reason) {
-    static final Plan NONE = new Plan(null, null, null, null);
+
+    static final Plan NONE = new Plan(Map.of(), null, null, null);
 
     static Plan without(String reason) {
-      return new Plan(null, null, null, reason);
+      return new Plan(Map.of(), null, null, reason);
     }
   }
 
-  static boolean supports(DefinedDisk disk) {
-    return disk.writable() && DomainStorage.format(disk).equals("qcow2");
+  /// What a bitmap is complete for.
+  ///
+  /// @param process identifies the QEMU process
+  /// @param images see [BackupBitmaps#images]
+  /// @param snapshots identifies libvirt's internal snapshots
+  private record Token(String bitmap, String process, String images, String snapshots) {
+
+    static @Nullable Token parse(String text) {
+      String[] words = text.split(" ", -1);
+      return words.length == 4 ? new Token(words[0], words[1], words[2], words[3]) : null;
+    }
+
+    String text() {
+      return String.join(" ", bitmap, process, images, snapshots);
+    }
   }
 
-  String prefix() {
+  private final Domain domain;
+  private final DomainStorage.Caller caller;
+  private final UUID owner;
+  private final DirtyBitmaps qemu;
+
+  BackupBitmaps(Domain domain, DomainStorage.Caller caller, UUID owner) {
+    this.domain = domain;
+    this.caller = caller;
+    this.owner = owner;
+    this.qemu =
+        new DirtyBitmaps(command -> caller.answer(() -> domain.calls().backup().monitor(command)));
+  }
+
+  /// Begins the names of the owner's bitmaps, exports and scratch files.
+  static String prefix(UUID owner) {
     return "varve-" + owner + "-";
   }
 
-  List<String> names() {
-    return List.of(prefix() + 0, prefix() + 1);
-  }
-
-  /// Decides whether the last bitmap can be trusted, and removes all others. A bitmap is complete
-  /// only while one QEMU process has had the same images open.
+  /// Decides whether the last bitmap can be trusted, removes all others, and adds the next one. A
+  /// bitmap is complete only while one QEMU process has had the same images open.
   ///
   /// @param process identifies that process
-  /// @param lastJob the last job that has started a bitmap in that process, or null
-  /// @param job the job that is about to begin
   /// @param sizes of the disks to read, by device
-  Plan prepare(
-      Definition live,
-      String process,
-      @Nullable String lastJob,
-      String job,
-      Map<String, Long> sizes,
-      @Nullable String since,
-      boolean internalSnapshots)
-      throws LibvirtException {
-    List<String> tracked = tracked(live, sizes.keySet());
-    if (tracked.isEmpty()) {
+  Plan prepare(Definition live, String process, Map<String, Long> sizes, @Nullable String since)
+      throws VmException {
+    if (live.disks().stream()
+        .noneMatch(disk -> disk.writable() && sizes.containsKey(disk.device()))) {
       return Plan.NONE;
     }
-    if (internalSnapshots || domain.connection().libraryVersion() < RESTARTS_ON_REVERT) {
-      remove(names());
-      return Plan.without(
-          internalSnapshots
-              ? "the VM has internal snapshots, whose revert a bitmap can break"
-              : "bitmaps need libvirt 8.0");
+    if (caller.answer(() -> domain.connection().libraryVersion()) < RESTARTS_ON_REVERT) {
+      return Plan.without("bitmaps need libvirt 8.0");
     }
-    String images = images(live, sizes);
-    List<String> last = since == null ? List.of() : List.of(since.split(" ", -1));
-    boolean known = last.size() == 4 && names().contains(last.getFirst());
-    int used = known ? names().indexOf(last.getFirst()) : 1;
-    String base = names().get(used);
-    String next = names().get(1 - used);
-    remove(List.of(next));
-    String reason = null;
-    if (!known) {
-      reason =
-          since == null
-              ? "no bitmap covers the time since the last snapshot"
-              : "the VM has been off";
-    } else if (!last.get(1).equals(process)) {
-      reason = "the VM was restarted or reverted";
-    } else if (!last.get(2).equals(images)) {
-      reason = "a disk was added, resized or given another image";
-    } else if (!last.get(3).equals(lastJob)) {
-      reason = "the last read failed, or the pool was restored to an earlier state";
-    } else if (!domain.calls().backup().redefine(xml(base, live, tracked), true)) {
-      reason = "a bitmap is missing or inconsistent";
+    List<DirtyBitmaps.Node> all = qemu.nodes();
+    Map<String, DirtyBitmaps.Node> tracked = new LinkedHashMap<>();
+    for (DefinedDisk disk : live.disks()) {
+      Long size = sizes.get(disk.device());
+      if (size != null && disk.writable()) {
+        DirtyBitmaps.Node node = topNode(disk, all);
+        if (node == null || node.size() != size) {
+          return Plan.without("QEMU has no known block node for " + disk.device());
+        }
+        tracked.put(disk.device(), node);
+      }
     }
-    if (reason != null) {
-      remove(List.of(base));
+    Token next =
+        new Token(
+            prefix(owner) + UUID.randomUUID(), process, images(live, sizes), internalSnapshots());
+    Token last = since == null ? null : Token.parse(since);
+    String reason =
+        last != null
+            ? distrust(last, next, tracked.values())
+            : since == null
+                ? "no bitmap covers the time since the last read"
+                : "the VM has been off";
+    String base = last == null || reason != null ? null : last.bitmap;
+    remove(all, base);
+    Map<String, String> nodes = new LinkedHashMap<>();
+    for (Map.Entry<String, DirtyBitmaps.Node> each : tracked.entrySet()) {
+      qemu.add(each.getValue().name(), next.bitmap, true);
+      nodes.put(each.getKey(), each.getValue().name());
     }
-    return new Plan(
-        reason == null ? base : null, next, String.join(" ", next, process, images, job), reason);
+    return new Plan(nodes, base, next.text(), reason);
+  }
+
+  /// Why the bitmap of the last reading may lack a change; null if it has them all.
+  private static @Nullable String distrust(
+      Token last, Token now, Collection<DirtyBitmaps.Node> nodes) {
+    if (!last.process.equals(now.process)) {
+      return "the VM was restarted or reverted";
+    }
+    if (!last.images.equals(now.images)) {
+      return "a disk was added, resized or given another image";
+    }
+    DirtyBitmaps.Bitmap complete = new DirtyBitmaps.Bitmap(last.bitmap, true, false);
+    if (!nodes.stream().allMatch(node -> node.bitmaps().contains(complete))) {
+      return "the bitmap of the last read is missing or disabled";
+    }
+    return last.snapshots.equals(now.snapshots) ? null : "the VM's internal snapshots have changed";
+  }
+
+  private static DirtyBitmaps.@Nullable Node topNode(
+      DefinedDisk disk, List<DirtyBitmaps.Node> nodes) {
+    String stem = "libvirt-" + index(disk) + "-";
+    return TOP_NODES.stream()
+        .flatMap(suffix -> nodes.stream().filter(node -> node.name().equals(stem + suffix)))
+        .findFirst()
+        .orElse(null);
   }
 
   /// libvirt gives a source a new index whenever QEMU opens it.
+  private static String index(DefinedDisk disk) {
+    return Xml.child(disk.element(), "source")
+        .map(source -> source.getAttribute("index"))
+        .orElse("");
+  }
+
+  /// Identifies the open images of these disks, with their sizes.
   static String images(Definition live, Map<String, Long> sizes) {
-    List<String> indexes =
-        live.disks().stream()
-            .filter(disk -> sizes.containsKey(disk.device()))
-            .flatMap(disk -> Xml.child(disk.element(), "source").stream())
-            .map(source -> source.getAttribute("index"))
-            .toList();
-    return UUID.nameUUIDFromBytes((sizes + " " + indexes).getBytes(StandardCharsets.UTF_8))
-        .toString();
+    return digest(
+        sizes
+            + " "
+            + live.disks().stream()
+                .filter(disk -> sizes.containsKey(disk.device()))
+                .map(BackupBitmaps::index)
+                .toList());
   }
 
-  static List<String> tracked(Definition live, Set<String> devices) {
-    return live.disks().stream()
-        .filter(BackupBitmaps::supports)
-        .map(DefinedDisk::device)
-        .filter(devices::contains)
-        .toList();
+  private String internalSnapshots() throws VmException {
+    return digest(
+        new DomainStorage(domain, caller)
+            .snapshots().stream()
+                .filter(each -> each.disks().stream().anyMatch(VmStorage.Member::internal))
+                .map(VmStorage.Snapshot::name)
+                .sorted()
+                .toList()
+                .toString());
   }
 
-  static String xml(String name, Definition live, List<String> devices) {
-    Document document = Xml.empty();
-    Element root = document.createElementNS(null, "domaincheckpoint");
-    document.appendChild(root);
-    Xml.add(root, "name").setTextContent(name);
-    Xml.add(root, "creationTime").setTextContent("1");
-    Element disks = Xml.add(root, "disks");
-    for (DefinedDisk each : live.disks()) {
-      Element disk = Xml.add(disks, "disk");
-      disk.setAttribute("name", each.device());
-      disk.setAttribute("checkpoint", devices.contains(each.device()) ? "bitmap" : "no");
-      if (devices.contains(each.device())) {
-        disk.setAttribute("bitmap", name);
-      }
-    }
-    return Xml.text(document);
+  private static String digest(String text) {
+    return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).toString();
   }
 
-  /// Deletes libvirt's records, and keeps the bitmaps.
-  void forget() throws LibvirtException {
-    for (String name : names()) {
-      domain.calls().backup().deleteCheckpoint(name, false);
-    }
+  /// Exports the changes of a disk on the NBD server of the running job.
+  ///
+  /// @return the NBD context that has them
+  String exportChanges(Plan plan, String device, String export) throws VmException {
+    qemu.export(
+        Objects.requireNonNull(plan.nodes.get(device)),
+        Objects.requireNonNull(plan.base),
+        export,
+        export);
+    return "qemu:dirty-bitmap:" + export;
   }
 
-  /// Goes disk by disk, because libvirt removes nothing if one of them lacks the bitmap.
-  void remove(List<String> names) throws LibvirtException {
-    LibvirtBackup calls = domain.calls().backup();
-    Definition live = domain.now();
-    for (DefinedDisk disk : live.disks()) {
-      for (String name : supports(disk) ? names : List.<String>of()) {
-        calls.redefine(xml(name, live, List.of(disk.device())), false);
-        try {
-          calls.deleteCheckpoint(name, true);
-        } catch (LibvirtException e) {
-          calls.deleteCheckpoint(name, false);
-          // "bitmap 'NAME' not found in backing chain of 'vda'" has no code, and may be translated.
-          String message = String.valueOf(e.getMessage());
-          if (!message.contains(name) || !message.contains(disk.device())) {
-            throw e;
+  /// Removes all of the owner's bitmaps. It must have no job.
+  void removeAll() throws VmException {
+    remove(qemu.nodes(), null);
+  }
+
+  private void remove(List<DirtyBitmaps.Node> nodes, @Nullable String kept) throws VmException {
+    boolean legacy = false;
+    for (DirtyBitmaps.Node node : nodes) {
+      for (DirtyBitmaps.Bitmap bitmap : node.bitmaps()) {
+        if (bitmap.name().startsWith(prefix(owner)) && !bitmap.name().equals(kept)) {
+          if (bitmap.persistent()) {
+            legacy = true;
+          } else {
+            qemu.remove(node.name(), bitmap.name());
           }
         }
       }
+    }
+    if (legacy) {
+      // Only libvirt can reopen a backing file for writing.
+      caller.answer(() -> {
+        new LegacyBitmaps(domain, owner).remove();
+        return true;
+      });
     }
   }
 }

@@ -4,6 +4,7 @@ package io.varve.vm.libvirt;
 import io.varve.engine.vm.VmBackup;
 import io.varve.nbd.Export;
 import io.varve.nbd.NbdClient;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
@@ -11,9 +12,13 @@ import org.jspecify.annotations.Nullable;
 
 /// A disk that QEMU exports for a [BackupJob].
 ///
-/// @param bitmap the NBD context of its dirty bitmap, or null
-record BackupExport(NbdClient client, @Nullable String bitmap, BackupWatchdog watchdog)
-    implements VmBackup.Image {
+/// @param changes null if they are unknown
+record BackupExport(NbdClient client, @Nullable Changes changes, BackupWatchdog watchdog)
+    implements VmBackup.Image, Closeable {
+
+  /// The export of a dirty bitmap.
+  record Changes(NbdClient client, String context) {}
+
   @Override
   public long size() throws IOException {
     return client.size();
@@ -23,19 +28,22 @@ record BackupExport(NbdClient client, @Nullable String bitmap, BackupWatchdog wa
   /// old hole. The second query finds that data in the scratch file.
   @Override
   public BitSet data(long offset, long length) throws IOException {
-    BitSet blocks = map(Export.ALLOCATION, offset, length, Export.ZERO, 0);
+    BitSet blocks = map(client, Export.ALLOCATION, offset, length, Export.ZERO, 0);
     if (blocks.cardinality() < Math.ceilDiv(length, VmBackup.BLOCK)) {
-      blocks.or(map(Export.ALLOCATION, offset, length, Export.ZERO, 0));
+      blocks.or(map(client, Export.ALLOCATION, offset, length, Export.ZERO, 0));
     }
     return blocks;
   }
 
   @Override
   public @Nullable BitSet changed(long offset, long length) throws IOException {
-    return bitmap == null ? null : map(bitmap, offset, length, Export.DIRTY, Export.DIRTY);
+    return changes == null
+        ? null
+        : map(changes.client, changes.context, offset, length, Export.DIRTY, Export.DIRTY);
   }
 
-  private BitSet map(String context, long offset, long length, long mask, long wanted)
+  private static BitSet map(
+      NbdClient client, String context, long offset, long length, long mask, long wanted)
       throws IOException {
     BitSet blocks = new BitSet();
     long[] at = {0};
@@ -64,5 +72,12 @@ record BackupExport(NbdClient client, @Nullable String bitmap, BackupWatchdog wa
   public void read(long offset, ByteBuffer target) throws IOException {
     watchdog.check();
     client.read(offset, target);
+  }
+
+  @Override
+  public void close() throws IOException {
+    try (NbdClient _ = changes == null ? null : changes.client) {
+      client.close();
+    }
   }
 }

@@ -8,9 +8,7 @@ import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
-import io.varve.engine.vm.VmStorage;
 import io.varve.ffi.FileStat;
-import io.varve.ffi.libvirt.LibvirtBackup;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
@@ -42,7 +40,7 @@ import org.w3c.dom.Element;
 
 /// A pull-mode backup job of libvirt: QEMU exports the disks as of its start over NBD.
 final class BackupJob implements VmBackup.Reading {
-  private static final String BITMAP = "varve-changes";
+
   private static final Duration POLL = Duration.ofMillis(10);
   private static final int POLLS_UNTIL_ENDED = 6000;
 
@@ -74,8 +72,8 @@ final class BackupJob implements VmBackup.Reading {
     this.domain = domain;
     this.caller = caller;
     this.request = request;
-    bitmaps = new BackupBitmaps(domain, request.owner());
-    name = bitmaps.prefix() + Long.toHexString(System.nanoTime()) + "-";
+    bitmaps = new BackupBitmaps(domain, caller, request.owner());
+    name = BackupBitmaps.prefix(request.owner()) + Long.toHexString(System.nanoTime()) + "-";
     live = caller.answer(domain::now);
     runFolder = runFolder(domain, caller, live);
     try {
@@ -84,7 +82,6 @@ final class BackupJob implements VmBackup.Reading {
               new DomainAddress(domain.uri(), caller.answer(domain.calls()::uuid)),
               runFolder,
               name,
-              bitmaps.prefix(),
               createScratchFiles(workspace),
               place);
     } catch (IOException | RuntimeException e) {
@@ -196,40 +193,18 @@ final class BackupJob implements VmBackup.Reading {
     }
   }
 
-  /// A symbolic link whose text is the last job that has started a bitmap. The names of bitmaps
-  /// repeat, so they cannot show that a pool was rolled back. libvirt deletes it when QEMU exits.
-  private static Path marker(Path runFolder, BackupBitmaps bitmaps) {
-    return runFolder.resolve(bitmaps.prefix() + "last");
-  }
-
-  static void removeMarker(Domain domain, DomainStorage.Caller caller, BackupBitmaps bitmaps)
-      throws IOException {
-    Files.deleteIfExists(marker(runFolder(domain, caller, caller.answer(domain::now)), bitmaps));
-  }
-
   private void prepareBitmaps() throws IOException {
     if (request.bitmaps()) {
       // IDs repeat after a reboot, but each QEMU process gets a new monitor socket.
       FileStat monitor = FileStat.of(runFolder.resolve("monitor.sock"));
       String process =
           live.root().getAttribute("id") + ":" + monitor.inode() + ":" + monitor.modified();
-      Path marker = marker(runFolder, bitmaps);
-      String last = Files.isSymbolicLink(marker) ? Files.readSymbolicLink(marker).toString() : null;
-      boolean internal =
-          new DomainStorage(domain, caller)
-              .snapshots().stream()
-                  .flatMap(each -> each.disks().stream())
-                  .anyMatch(VmStorage.Member::internal);
-      plan =
-          caller.answer(() -> {
-            try {
-              return bitmaps.prepare(live, process, last, name, sizes, request.since(), internal);
-            } catch (LibvirtException e) {
-              // An old bitmap may be in a backing file that QEMU must not write to.
-              return BackupBitmaps.Plan.without(
-                  "libvirt could not renew the bitmap: " + e.getMessage());
-            }
-          });
+      try {
+        plan = bitmaps.prepare(live, process, sizes, request.since());
+      } catch (VmException e) {
+        // libvirt's access control may forbid monitor commands.
+        plan = BackupBitmaps.Plan.without("no bitmap could be added: " + e.getMessage());
+      }
     }
   }
 
@@ -243,13 +218,8 @@ final class BackupJob implements VmBackup.Reading {
         }
       }
       watchdog.check();
-      if (plan.next() != null) {
-        Path marker = marker(runFolder, bitmaps);
-        Files.deleteIfExists(marker);
-        Files.createSymbolicLink(marker, Path.of(name));
-      }
       caller.answer(() -> {
-        submit();
+        domain.calls().backup().begin(xml());
         return true;
       });
       workspace.atInstant();
@@ -265,43 +235,11 @@ final class BackupJob implements VmBackup.Reading {
     }
     lapsed = freeze != null && freeze.hasLapsed();
     watchdog.report(BackupWatchdog.Event.THAWED);
-    Definition now =
-        caller.answer(() -> {
-          String base = plan.base();
-          if (base != null) {
-            // The job exports a copy of it.
-            domain.calls().backup().deleteCheckpoint(base, true);
-          }
-          bitmaps.forget();
-          return domain.now();
-        });
+    Definition now = caller.answer(domain::now);
     watchdog.report(BackupWatchdog.Event.BEGUN);
     if (!BackupBitmaps.images(now, sizes).equals(BackupBitmaps.images(live, sizes))) {
       throw ended();
     }
-  }
-
-  private void submit() throws LibvirtException {
-    String next = plan.next();
-    LibvirtBackup calls = domain.calls().backup();
-    try {
-      calls.begin(xml(), next == null ? null : BackupBitmaps.xml(next, live, tracked()));
-    } catch (LibvirtException e) {
-      if (next == null || calls.job().isPresent()) {
-        throw e;
-      }
-      // Version 2 of qcow2 cannot store one.
-      plan = BackupBitmaps.Plan.without("libvirt refused the bitmap: " + e.getMessage());
-      calls.begin(xml(), null);
-    }
-  }
-
-  private List<String> tracked() {
-    return BackupBitmaps.tracked(live, sizes.keySet());
-  }
-
-  private boolean isIncremental(String device) {
-    return plan.base() != null && tracked().contains(device);
   }
 
   private Path socket() {
@@ -323,11 +261,6 @@ final class BackupJob implements VmBackup.Reading {
       disk.setAttribute("backup", "yes");
       disk.setAttribute("type", "file");
       disk.setAttribute("exportname", name + device);
-      if (isIncremental(device)) {
-        disk.setAttribute("backupmode", "incremental");
-        disk.setAttribute("incremental", plan.base());
-        disk.setAttribute("exportbitmap", BITMAP);
-      }
       Xml.add(disk, "driver").setAttribute("type", "qcow2");
       Xml.add(disk, "scratch").setAttribute("file", String.valueOf(scratch.get(device)));
     }
@@ -336,14 +269,22 @@ final class BackupJob implements VmBackup.Reading {
 
   private void connect() throws IOException {
     for (String device : sizes.keySet()) {
-      String context = isIncremental(device) ? "qemu:dirty-bitmap:" + BITMAP : null;
-      NbdClient client =
-          NbdClient.open(
-              new NbdAddress(UnixDomainSocketAddress.of(socket()), name + device, false),
-              ClientOptions.readOnly()
-                  .withContexts(context == null ? List.of() : List.of(context)));
-      exports.put(device, new BackupExport(client, context, watchdog));
+      exports.put(device, new BackupExport(open(name + device, List.of()), null, watchdog));
+      if (plan.base() != null && plan.nodes().containsKey(device)) {
+        String export = name + "changes-" + device;
+        String context = bitmaps.exportChanges(plan, device, export);
+        BackupExport.Changes changes =
+            new BackupExport.Changes(open(export, List.of(context)), context);
+        exports.computeIfPresent(
+            device, (_, data) -> new BackupExport(data.client(), changes, watchdog));
+      }
     }
+  }
+
+  private NbdClient open(String export, List<String> contexts) throws IOException {
+    return NbdClient.open(
+        new NbdAddress(UnixDomainSocketAddress.of(socket()), export, false),
+        ClientOptions.readOnly().withContexts(contexts));
   }
 
   @Override
@@ -387,10 +328,13 @@ final class BackupJob implements VmBackup.Reading {
   }
 
   @Override
+  public @Nullable String fullRead() {
+    return plan.reason();
+  }
+
+  @Override
   public List<String> notes() {
     return Stream.of(
-            Stream.ofNullable(plan.reason())
-                .map("The disks were read in full, because %s."::formatted),
             Stream.ofNullable(place.hazard())
                 .map(
                     ("The guest's writes depended on the pool's drive during the read, because %s.")
@@ -435,7 +379,7 @@ final class BackupJob implements VmBackup.Reading {
     try (watchdog) {
       watchdog.report(BackupWatchdog.Event.DONE);
       for (BackupExport export : exports.values()) {
-        export.client().close();
+        export.close();
       }
     }
   }
@@ -445,11 +389,10 @@ final class BackupJob implements VmBackup.Reading {
   public void close() throws IOException {
     try (watchdog) {
       for (BackupExport export : exports.values()) {
-        export.client().close();
+        export.close();
       }
       caller.answer(() -> {
         abort(domain, name);
-        bitmaps.forget();
         return true;
       });
       if (!frozen) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.ScratchLimitException;
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.FileStat;
 import io.varve.ffi.SystemCallException;
@@ -18,13 +19,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// A separate process that protects the guest from a backup job.
 ///
 /// libvirt's job outlives its client, and QEMU fails the guest's writes once a scratch file cannot
 /// grow. The watchdog keeps space allocated ahead of each scratch file, within the budget of its
-/// [ScratchPlace]. If it cannot, or if its standard input closes without [Event#DONE], it aborts
-/// the job and thaws the guest.
+/// [ScratchPlace]. If it cannot, if the host shuts down, or if its standard input closes without
+/// [Event#DONE], it aborts the job and thaws the guest.
 final class BackupWatchdog implements Closeable {
   /// The watchdog links to each scratch file from the domain's directory. The name continues with
   /// the device number of the file system.
@@ -44,17 +46,15 @@ final class BackupWatchdog implements Closeable {
   private final ScratchPlace place;
   private final Path folder;
 
+  /// Why it has ended the job; null until it does.
+  private @Nullable String reason;
+
   /// @param size the virtual size; 0 if nothing can be written to it
   record File(Path path, long size, long window) {}
 
   /// @param job a text that only this job's XML contains
   BackupWatchdog(
-      DomainAddress domain,
-      Path runFolder,
-      String job,
-      String checkpointPrefix,
-      List<File> scratch,
-      ScratchPlace place)
+      DomainAddress domain, Path runFolder, String job, List<File> scratch, ScratchPlace place)
       throws IOException {
     this.place = place;
     List<String> command =
@@ -69,7 +69,6 @@ final class BackupWatchdog implements Closeable {
                 domain.domain(),
                 runFolder.toString(),
                 job,
-                checkpointPrefix,
                 Long.toString(place.keepFree()),
                 place.hazard() == null ? "shared" : ""));
     for (File file : scratch) {
@@ -83,7 +82,7 @@ final class BackupWatchdog implements Closeable {
     if (!"ready".equals(first)) {
       close();
       throw first != null
-          ? full()
+          ? ended(first)
           : new VmException(
               "the watchdog of the backup job did not start",
               "Install bash and virsh (libvirt-clients on Debian and Ubuntu).");
@@ -117,20 +116,26 @@ final class BackupWatchdog implements Closeable {
   }
 
   /// The caller explains a shortage in its pool.
-  private IOException full() {
+  private IOException ended(String why) {
+    if (why.equals("shutdown")) {
+      return new VmException("the host is shutting down", "The next upkeep repeats the read.");
+    }
     String text =
         "too little free space for the data that the guest overwrites while its disks are read";
     return place.folder() == null
         ? new NoSpaceException(folder.resolveSibling("") + ": " + text)
-        : new VmException(
+        : new ScratchLimitException(
             "the file system of %s has %s".formatted(folder, text),
             "Free some space there, or take the snapshot while the guest writes less.");
   }
 
   /// Fails once the watchdog has begun to abort the job, or has died.
-  void check() throws IOException {
-    if (reports.ready()) {
-      throw full();
+  synchronized void check() throws IOException {
+    if (reason == null && reports.ready()) {
+      reason = reports.readLine();
+    }
+    if (reason != null) {
+      throw ended(reason);
     }
     if (!process.isAlive()) {
       throw new VmException("the watchdog of the backup job was killed", "Try again.");

@@ -78,7 +78,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
                 description.get(),
                 kind(disk),
                 DomainStorage.contains(disk, "encryption"),
-                BackupBitmaps.supports(disk),
+                disk.writable(),
                 persistent ? obstacle(disk) : "is not in the persistent definition"));
       }
     }
@@ -222,6 +222,15 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
       return "Vagrant";
     }
     return TERRAFORM.matcher(xml).find() ? "Terraform" : null;
+  }
+
+  @Override
+  public boolean hasAgent() throws VmException {
+    return Xml.descendants(caller.answer(domain::now).root(), "devices", "channel", "target")
+        .stream()
+        .anyMatch(target ->
+            target.getAttribute("name").equals(GuestClock.CHANNEL)
+                && target.getAttribute("state").equals("connected"));
   }
 
   @Override
@@ -378,36 +387,32 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
 
   @Override
   public List<String> cleanUp(UUID owner, boolean bitmaps) throws IOException {
-    BackupBitmaps own = new BackupBitmaps(domain, owner);
+    LegacyBitmaps legacy = new LegacyBitmaps(domain, owner);
     caller.answer(() -> {
-      BackupJob.abort(domain, own.prefix());
-      own.forget();
+      BackupJob.abort(domain, BackupBitmaps.prefix(owner));
+      legacy.forget();
       return true;
     });
-    ScratchPlace.deleteLeftovers(caller.answer(domain::ofGuest), own.prefix());
+    ScratchPlace.deleteLeftovers(caller.answer(domain::ofGuest), BackupBitmaps.prefix(owner));
     if (bitmaps && guest.state() == VmState.OFF) {
-      return removeBitmapsWhileOff(own);
+      return removeBitmapsWhileOff(legacy);
     } else if (bitmaps) {
-      caller.answer(() -> {
-        own.remove(own.names());
-        return true;
-      });
-      BackupJob.removeMarker(domain, caller, own);
+      new BackupBitmaps(domain, caller, owner).removeAll();
     }
     return List.of();
   }
 
   /// A write to an image that is open on another host would corrupt it.
-  private List<String> removeBitmapsWhileOff(BackupBitmaps own) throws IOException {
+  private List<String> removeBitmapsWhileOff(LegacyBitmaps own) throws IOException {
     Definition definition = caller.answer(domain::ofGuest);
     Stop stop = caller.answer(() -> LastStop.of(domain));
     List<String> left = new ArrayList<>();
     List<String> throughQemu = new ArrayList<>();
-    for (DefinedDisk disk : definition.disks().stream().filter(BackupBitmaps::supports).toList()) {
+    for (DefinedDisk disk : definition.disks().stream().filter(LegacyBitmaps::supports).toList()) {
       if (stop == Stop.MIGRATED || (stop == Stop.OTHER && !StoppedDisks.isLockable(disk))) {
         left.add(
             "disk %s of '%s' may be in use on another host, so it keeps any bitmap named %s*"
-                .formatted(disk.device(), domain.name(), own.prefix()));
+                .formatted(disk.device(), domain.name(), BackupBitmaps.prefix(own.owner())));
       } else if (StoppedDisks.supports(disk)) {
         StoppedDisks.removeBitmaps(definition, disk, own.names(), true);
       } else if (disk.file().filter(Files::notExists).isEmpty()) {
@@ -436,11 +441,11 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
 
   private void removeStaleBitmaps(Definition definition, UUID owner, StartSignal signal)
       throws IOException {
-    List<String> names = new BackupBitmaps(domain, owner).names();
+    List<String> names = new LegacyBitmaps(domain, owner).names();
     signal.guard(
         () -> {
           for (DefinedDisk disk : definition.disks()) {
-            if (BackupBitmaps.supports(disk)
+            if (LegacyBitmaps.supports(disk)
                 && StoppedDisks.supports(disk)
                 && StoppedDisks.isLockable(disk)) {
               StoppedDisks.removeBitmaps(definition, disk, names, false);

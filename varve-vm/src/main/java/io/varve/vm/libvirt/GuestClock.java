@@ -15,7 +15,7 @@ record GuestClock(Domain domain) implements ClockSetting.Agent {
   /// libvirt waits for the agent's answer without a limit, so the caller applies this one too.
   static final Duration LONGEST = Duration.ofSeconds(15);
 
-  private static final String CHANNEL = "org.qemu.guest_agent.0";
+  static final String CHANNEL = "org.qemu.guest_agent.0";
   private static final Duration POLL = Duration.ofMillis(200);
 
   /// libvirt learns from an event that the agent has its port open.

@@ -88,8 +88,7 @@ final class ReaderDomain implements VmBackup.Reading {
     Domain opener = start(original, name, definition(original, name, devices, true));
     try (LibvirtDomain calls = opener.calls()) {
       try {
-        BackupBitmaps bitmaps = new BackupBitmaps(opener, owner);
-        bitmaps.remove(bitmaps.names());
+        new LegacyBitmaps(opener, owner).remove();
       } finally {
         calls.destroy();
       }

@@ -70,7 +70,8 @@ record ScratchPlace(
       VmBackup.Pool pool,
       Set<Path> unusable)
       throws IOException {
-    long needed = needs.values().stream().mapToLong(Long::longValue).sum();
+    long window = pool.mirrors() ? WINDOW : SMALLEST_WINDOW;
+    long needed = needs.values().stream().mapToLong(need -> Math.min(need, window)).sum();
     Set<Path> folders = new LinkedHashSet<>(List.of(runFolder));
     List<Path> images = imageFolders(live);
     folders.addAll(images);
@@ -80,7 +81,8 @@ record ScratchPlace(
     Optional<String> poolId = ids.of(pool.folder().toString());
     List<Candidate> candidates = new ArrayList<>();
     for (Path folder : folders) {
-      boolean inPool = poolId.isPresent() && poolId.equals(ids.of(folder.toString()));
+      boolean inPool =
+          pool.mirrors() && poolId.isPresent() && poolId.equals(ids.of(folder.toString()));
       boolean durable = !IN_MEMORY.contains(Files.getFileStore(folder).type());
       if ((inPool || Files.isWritable(folder))
           && (durable || images.contains(folder))

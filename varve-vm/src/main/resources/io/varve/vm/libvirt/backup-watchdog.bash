@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# Ends a libvirt backup job if its reader dies or its scratch space runs low. See BackupWatchdog.
+# Ends a libvirt backup job if its reader dies, its scratch space runs low or the host shuts down.
+# See BackupWatchdog.
 # systemd signals the whole unit when its main process has died.
 trap '' HUP INT TERM PIPE
 export LC_ALL=C
-uri=$1 domain=$2 run_folder=$3 job=$4 checkpoint=$5 floor=$6 shared=$7
-shift 7
+uri=$1 domain=$2 run_folder=$3 job=$4 floor=$5 shared=$6
+shift 6
 # Each is LARGEST-SIZE:WINDOW:PATH.
 scratch=("$@")
 files=("${scratch[@]#*:*:}")
@@ -38,14 +39,20 @@ reserve() {
   return 0
 }
 
+# libvirt cannot save a guest during its job, and gives up after 30 seconds.
+is_stopping() {
+  command -v systemctl >/dev/null && [ "$(timeout -s KILL 1 systemctl is-system-running </dev/null)" = stopping ]
+}
+
 command -v virsh >/dev/null || exit
 link=varve-scratch-$(stat -c %d "${files[0]}")-
 trap 'rm -f "$run_folder/$link$job"*' EXIT
 for n in "${!files[@]}"; do ln -sT "${files[n]}" "$run_folder/$link$job$n"; done
+! is_stopping || { echo shutdown; exit; }
 reserve || { echo full; exit; }
 echo ready
 
-frozen= begun= line=
+frozen= begun= line= polls=0
 while :; do
   read -r -t 0.2 part
   status=$?
@@ -53,6 +60,7 @@ while :; do
   line+=$part
   if ((status > 128)); then
     reserve || { echo full; break; }
+    ((++polls % 10)) || ! is_stopping || { echo shutdown; break; }
   elif ((status != 0)); then
     break
   else
@@ -87,8 +95,4 @@ while [ -d "$run_folder" ]; do
 done
 
 [ -z "$frozen" ] || call domfsthaw >/dev/null
-if [ -z "$begun" ]; then
-  call checkpoint-delete "${checkpoint}0" --metadata >/dev/null
-  call checkpoint-delete "${checkpoint}1" --metadata >/dev/null
-fi
 rm -f "${files[@]}"

@@ -5,6 +5,7 @@ import io.varve.engine.internal.access.AccessComponents;
 import io.varve.engine.internal.access.guard.NextStartGuard;
 import io.varve.engine.internal.disk.DiskComponents;
 import io.varve.engine.internal.protection.replication.CopiesImpl;
+import io.varve.engine.internal.protection.replication.DirectVmsImpl;
 import io.varve.engine.internal.protection.replication.ReplicationDependencies;
 import io.varve.engine.internal.protection.restore.RestoresImpl;
 import io.varve.engine.internal.protection.restore.TemporaryRestores;
@@ -19,6 +20,7 @@ import io.varve.engine.internal.vm.mirror.MirrorUpkeep;
 import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.DirectVms;
 import io.varve.engine.view.VmSchedules;
 
 /// Wires schedules, replication and restores, for one view of the engine.
@@ -77,6 +79,10 @@ public final class ProtectionComponents {
             disk.streams);
     schedules = new SchedulesImpl(context, services);
     replicas = new CopiesImpl(replication, services, schedules);
+  }
+
+  public DirectVms directVms() {
+    return new DirectVmsImpl(store.context, vm.mirrorDisks, vm.snapshots, disk.replicaHolds);
   }
 
   public LocalVms localVms() {

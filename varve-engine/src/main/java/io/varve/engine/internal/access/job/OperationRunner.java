@@ -93,6 +93,7 @@ public final class OperationRunner {
   /// The gate. A plan may call it, to refuse before its first step.
   public ResolvedDisk requireWritable(ResolvedDisk found) {
     if (!mirrors && MirrorRow.of(context, found.disk()).isPresent()) {
+      MirrorRow.requireData(context, found.disk());
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "disk '%s' is a read-only mirror, which only a snapshot of its VM updates"

@@ -98,6 +98,11 @@ public record RegisteredVm(
     return mirrors != null;
   }
 
+  /// True if its disks are read straight into repositories.
+  public boolean isDirect() {
+    return mirrors != null && mirrors.direct();
+  }
+
   /// @param action what Varve cannot do to a VM with mirrors, such as `revert it`
   public void requireOwned(String action) {
     requireOwned(action, "");
@@ -110,8 +115,12 @@ public record RegisteredVm(
           ProblemCode.VM_REFUSED,
           "VM '%s' keeps its own disks, so Varve cannot %s".formatted(name, action),
           (instead.isEmpty() ? "" : instead + " ")
-              + "For a copy of an earlier state: varve vm clone %s@SNAPSHOT NEW-NAME --full --pool POOL. To let Varve manage its disks, see: varve vm adopt --help"
-                  .formatted(name));
+              + "For a copy of an earlier state: %s. To let Varve manage its disks, see: varve vm adopt --help"
+                  .formatted(
+                      (isDirect()
+                              ? "varve vm restore repo::NAME/%s@BACKUP --as NEW-NAME --pool POOL"
+                              : "varve vm clone %s@SNAPSHOT NEW-NAME --full --pool POOL")
+                          .formatted(name)));
     }
   }
 }

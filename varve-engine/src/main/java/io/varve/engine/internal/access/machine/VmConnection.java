@@ -91,7 +91,8 @@ record VmConnection(
               "mirror-exclude-sources",
               mirrors.exclude().stream().map(VmConnection::source).toList())
           .with("mirror-bitmaps", mirrors.bitmaps())
-          .with("mirror-plain", mirrors.plain());
+          .with("mirror-plain", mirrors.plain())
+          .with("mirror-direct", mirrors.direct() ? true : null);
     }
     return args.encode();
   }
@@ -126,7 +127,8 @@ record VmConnection(
                 args.text("mirror-pool"),
                 exclusions(args),
                 args.flag("mirror-bitmaps"),
-                args.flag("mirror-plain")),
+                args.flag("mirror-plain"),
+                args.flag("mirror-direct")),
         list(args, "detached").stream().map(UUID::fromString).toList());
   }
 

@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.tree.ComputeSnapshots;
@@ -111,6 +112,9 @@ public final class Sources {
       throws IOException {
     String snapshot = address.snapshot();
     if (snapshot == null) {
+      if (!writable) {
+        MirrorRow.requireData(context, found.disk());
+      }
       LayerRow active = Layers.active(context, found.disk());
       return whole(found, active, writable, wrap);
     }

@@ -15,6 +15,7 @@ import io.varve.engine.internal.protection.replication.source.ReplicationState;
 import io.varve.engine.internal.protection.replication.source.SourceHistory;
 import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.internal.store.lifecycle.FollowerRow;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.HiddenPools;
@@ -273,6 +274,12 @@ public final class CopiesImpl implements Replicas {
     missing.removeAll(new HashSet<>(history.upTo(base)));
     // After a revert the receiver may have every snapshot while the replica is on another one.
     boolean current = base != null && base.equals(history.current()) && !row.position().pending();
+    ReplicationRow.Direct direct =
+        MirrorRow.isDirect(dependencies.context(), found.disk()) ? row.position().direct() : null;
+    if (direct != null) {
+      current = replication.isCurrent(found, direct.taken());
+      missing.clear();
+    }
     String lack = base == null ? null : lack(base, states.get(base.id()));
     boolean following = followed.test(found, row.destination());
     boolean suspended = row.followed() && !following && follows.isSuspended(found.disk());
@@ -282,14 +289,14 @@ public final class CopiesImpl implements Replicas {
     return new CopyView(
         disk,
         row.destination(),
-        base == null ? null : base.name(),
+        base != null ? base.name() : direct == null ? null : direct.name(),
         row.position().time(),
         current && lack == null ? 0 : Math.max(1, missing.size()),
         lapsed ? ReplicationLapse.PROBLEM : suspended ? null : problem,
         following,
         replication.omitted(found, history, ReplicationState.received(row, history)),
         notHere && !lapsed,
-        base == null ? null : base.created(),
+        base != null ? base.created() : direct == null ? null : direct.taken(),
         lapsed || suspended ? null : row.problemCode());
   }
 

@@ -34,7 +34,7 @@ record ChosenTarget(RestoreTarget target, Restores.Spec spec) {
           case NEW_DISKS -> NewDisks.of(attempt);
           case EXISTING_DISKS -> ExistingDisks.replacing(attempt);
           case FAILBACK -> ExistingDisks.failingBack(attempt);
-          case ORIGINAL_IMAGES -> new OriginalImages(attempt);
+          case ORIGINAL_IMAGES -> OriginalImages.of(attempt);
         };
     return mayRedirect && requested.point().isDiskless()
         ? inPlace(attempt)
@@ -52,14 +52,15 @@ record ChosenTarget(RestoreTarget target, Restores.Spec spec) {
             .mode(requested.mode() == Mode.LIVE ? Mode.START : requested.mode())
             .build();
     OriginalImages target =
-        new OriginalImages(
+        OriginalImages.of(
             new Attempt(
                 attempt.dependencies(),
                 spec,
                 attempt.overlays(),
                 attempt.reader(),
                 attempt.inventory(),
-                attempt.earlier()));
+                attempt.earlier(),
+                attempt.archive()));
     if (requested.target() == Target.NEW_DISKS && attempt.earlier() == null && target.vmExists()) {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,

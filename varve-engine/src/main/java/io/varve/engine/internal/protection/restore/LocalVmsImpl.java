@@ -144,10 +144,7 @@ final class LocalVmsImpl implements LocalVms {
                   old.id(),
                   Objects.requireNonNullElseGet(old.vmId(), context::newId),
                   old.disks(),
-                  mirrors == null
-                      ? null
-                      : new Mirrors.Settings(
-                          vm.pool(), mirrors.exclude(), mirrors.bitmaps(), mirrors.plain())),
+                  mirrors == null ? null : mirrors.withPool(vm.pool())),
               observed.relocatedDisks());
       return true;
     });

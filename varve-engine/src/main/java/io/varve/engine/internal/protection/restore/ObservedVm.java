@@ -391,7 +391,10 @@ final class ObservedVm {
       return LocalVms.Condition.MISSING;
     }
     return !runs()
-            && ((file.isBlankDevice() && (mirror == null || !isBlank(mirror)))
+            && ((file.isBlankDevice()
+                    && (mirror == null
+                        || MirrorRow.isDirect(context, mirror.disk())
+                        || !isBlank(mirror)))
                 || (known && file.isDamaged()))
         ? LocalVms.Condition.UNREADABLE
         : LocalVms.Condition.INTACT;

@@ -3,25 +3,20 @@ package io.varve.engine.internal.protection.restore;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Snapshots;
-import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.access.machine.VmConnector;
-import io.varve.engine.internal.protection.replication.TreeFetch;
 import io.varve.engine.internal.store.journal.Steps;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.PoolDirectory;
-import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.SetAside;
 import io.varve.engine.internal.store.tree.Resolver;
-import io.varve.engine.internal.vm.mirror.MirrorRelease;
 import io.varve.engine.internal.vm.mirror.OriginalLayout;
 import io.varve.engine.internal.vm.mirror.OriginalLayout.Entry;
 import io.varve.engine.internal.vm.mirror.OriginalSpace;
@@ -44,6 +39,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -56,43 +52,58 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// Restores a VM to the images that it has, or had, outside the pools (ADR 66).
 ///
-/// 1. The snapshot is copied into the VM's mirrors and verified. An unknown VM gets new ones.
-/// 2. What the images contain now becomes a held snapshot of the mirrors.
-/// 3. The row and the [Guard] are stored. Nothing of the VM has changed until here.
-/// 4. The images, the firmware state and the definition are written.
-/// 5. The mirrors are reverted, the row is marked as complete, and the guard is deleted.
-final class OriginalImages implements RestoreTarget {
-  private static final String KEPT = "before-restore";
-  private static final String KEPT_HOLDER = "restore";
+/// 1. What the images contain now is saved, and the selected snapshot is verified.
+/// 2. The row and the [Guard] are stored. Nothing of the VM has changed until here.
+/// 3. The images, the firmware state and the definition are written.
+/// 4. The row is marked as complete, and the guard is deleted.
+abstract sealed class OriginalImages implements RestoreTarget
+    permits MirroredImages, StreamedImages {
+  static final String KEPT = Restores.Archive.SAVED_STATE;
 
   /// Holds the selected snapshot until the images are complete.
-  private static final String SOURCE_HOLDER = "unfinished restore";
+  static final String SOURCE_HOLDER = "unfinished restore";
 
-  private final Attempt attempt;
-  private final RestoreDependencies dependencies;
-  private final Context context;
-  private final Restores.Spec spec;
-  private final OriginalVm vm;
-  private final RestorePoint point;
-  private final RestoredDisks disks;
-  private final OriginalLayout layout;
+  final Attempt attempt;
+  final RestoreDependencies dependencies;
+  final Context context;
+  final Restores.Spec spec;
+  final OriginalVm vm;
+  final RestorePoint point;
+  final RestoredDisks disks;
+  final OriginalLayout layout;
   private final boolean definesDomain;
 
   /// The domain keeps all of its images, so only the mirrors are restored. The VM may be running.
-  private final boolean onlyMirrors;
+  final boolean onlyMirrors;
 
-  private List<Action> actions = List.of();
+  List<Action> actions = List.of();
 
-  OriginalImages(Attempt attempt) throws IOException {
+  static OriginalImages of(Attempt attempt) throws IOException {
+    OriginalVm vm = new OriginalVm(attempt);
+    Restores.Archive archive = attempt.archive();
+    if (!vm.isDirect() || vm.isOwnSource()) {
+      return new MirroredImages(attempt, vm);
+    }
+    if (archive == null) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' is backed up directly, so it has no mirrors to restore a replica through"
+              .formatted(attempt.spec().name()),
+          "Restore a backup, or give it mirrors first: varve vm protect %s --no-direct"
+              .formatted(attempt.spec().name()));
+    }
+    return new StreamedImages(attempt, vm, archive);
+  }
+
+  OriginalImages(Attempt attempt, OriginalVm vm) throws IOException {
     this.attempt = attempt;
     this.dependencies = attempt.dependencies().includingMirrors();
     this.context = attempt.context();
     this.spec = attempt.spec();
-    this.vm = new OriginalVm(attempt);
+    this.vm = vm;
     this.point = vm.point();
     this.disks = new RestoredDisks(dependencies, spec, point);
     this.layout =
@@ -135,16 +146,6 @@ final class OriginalImages implements RestoreTarget {
   @Override
   public RestorePoint point() {
     return point;
-  }
-
-  @Override
-  public RestoreRow.@Nullable Target firstStage() {
-    // Without a row, the next attempt would take a new mirror for another VM's disk.
-    if (vm.isRegistered() && disks.existing().size() < point.disks().size()) {
-      return RestoreRow.Target.ORIGINAL_IMAGES;
-    }
-    // An abort deletes new disks, which must not be the source.
-    return vm.isRegistered() || vm.isOwnSource() ? null : RestoreRow.Target.NEW_DISKS;
   }
 
   @Override
@@ -247,7 +248,7 @@ final class OriginalImages implements RestoreTarget {
     if (!spec.allowDamage()) {
       RestoreFetch.requireUndamaged(attempt.reader(), point);
     }
-    if (vm.isRegistered() && !vm.isOwnSource()) {
+    if (vm.isRegistered() && copiesSnapshots()) {
       disks.check();
     }
     actions = inspect();
@@ -304,117 +305,6 @@ final class OriginalImages implements RestoreTarget {
   }
 
   @Override
-  public TreeFetch tree(ReplicaReader source) {
-    return dependencies.tree(source, attempt.overlays().poolDir()).into(disks.targets());
-  }
-
-  @Override
-  public Map<UUID, DiskAddress> fetch(RestoreFetch fetch, ReplicaReader source) throws IOException {
-    if (!vm.isOwnSource()) {
-      disks.verifyBases(fetch.tree(), source);
-      return fetch.selected();
-    }
-    Map<UUID, DiskAddress> own = fetch.tree().copies();
-    selected(own).forEach(fetch.tree()::verify);
-    return own;
-  }
-
-  private List<DiskAddress> selected(Map<UUID, DiskAddress> copies) {
-    List<DiskAddress> selected =
-        point.disks().stream()
-            .map(disk -> copies.get(disk.snapshot()))
-            .filter(Objects::nonNull)
-            .toList();
-    if (selected.size() < point.disks().size()) {
-      throw new NotFoundException(
-          ProblemCode.SNAPSHOT_NOT_FOUND,
-          "@" + point.name() + " was deleted during the restore",
-          "Name another snapshot.");
-    }
-    return selected;
-  }
-
-  @Override
-  public Path revert(DiskAddress snapshot) throws IOException {
-    return disks.revert(snapshot, null, vm.mirror(snapshot).isPresent());
-  }
-
-  @Override
-  public void write(Steps steps) throws IOException {
-    List<DiskAddress> copies = List.of();
-    if (!vm.isRegistered()) {
-      copies = selected(steps.fetch());
-      steps.advance(RestoreRow.Target.ORIGINAL_IMAGES);
-      markAsMirrors(copies);
-      context.step("restore", "register");
-      register(vm.address());
-    }
-    RegisteredVm entry = dependencies.connector().catalog().require(spec.name());
-    try (PoolLocks.Held _ = MirrorRelease.lock(context, dependencies.connector(), entry);
-        OriginalWriter writer =
-            new OriginalWriter(dependencies.services().mirrors().mirrors(), entry)) {
-      if (vm.isRegistered()) {
-        if (!vm.isOwnSource()) {
-          disks.salvage(attempt.reader());
-          disks.withoutSnapshots().forEach(disk -> disks.snapshot(disk, "incomplete"));
-        }
-        writer.discardPartial();
-        copies = selected(steps.fetch());
-        markAsMirrors(copies);
-      }
-      // The copy may have taken hours.
-      if (!vm.isAsDescribed() || !inspect().equals(actions)) {
-        throw new BusyException(
-            ProblemCode.CONFLICT,
-            "the disks of VM '%s' have changed since they were checked".formatted(spec.name()),
-            "Repeat the command.");
-      }
-      boolean kept = save(writer, copies);
-      context.step("restore", "guard");
-      steps.advance(RestoreRow.Target.ORIGINAL_IMAGES);
-      copies.forEach(
-          copy -> hold(copy, SOURCE_HOLDER, "it is being written to the original image"));
-      if (!onlyMirrors) {
-        forbidStart(Objects.requireNonNull(entry.vmId()));
-        prepareDomain(kept);
-      }
-      TreeFetch tree = tree(attempt.reader());
-      for (int i = 0; i < copies.size(); i++) {
-        try (SnapshotContent content = tree.open(copies.get(i))) {
-          writer.write(layout.entries().get(i), actions.get(i), copies.get(i), content);
-        }
-      }
-      if (!onlyMirrors) {
-        restoreDomain(steps, kept);
-      }
-      context.step("restore", "mirrors");
-      steps.revertAll();
-      SequencedMap<String, DiskAddress> byDevice = new LinkedHashMap<>();
-      for (Entry each : layout.entries()) {
-        byDevice.put(
-            definesDomain ? each.disk().device() : each.image().device(),
-            copies.get(byDevice.size()));
-      }
-      writer.record(byDevice, vm.describe().uuid());
-    }
-  }
-
-  /// A new mirror gets its source only once the image is the VM's.
-  private void markAsMirrors(List<DiskAddress> copies) throws IOException {
-    for (int i = 0; i < copies.size(); i++) {
-      if (vm.mirror(copies.get(i)).isEmpty()) {
-        revert(copies.get(i));
-        DiskRow disk = new Resolver(context).disk(copies.get(i).diskOnly()).disk();
-        MirrorRow row =
-            MirrorRow.empty(
-                    disk.id(), vm.describe().uuid(), layout.entries().get(i).disk().device())
-                .withPull(disk.activeLayer(), null);
-        context.write(tx -> MirrorRow.ROWS.in(tx, disk.pool()).put(row));
-      }
-    }
-  }
-
-  @Override
   public void register(String address) throws IOException {
     VmCatalog catalog = dependencies.connector().catalog();
     // Existing mirrors bring their VM's id and schedule with them.
@@ -427,71 +317,85 @@ final class OriginalImages implements RestoreTarget {
             spec.name(),
             address,
             vm.describe().uuid(),
-            new Mirrors.Settings(spec.pool(), List.of(), false, false));
+            Mirrors.Settings.initial(spec.pool(), vm.isDirect()));
     catalog.recordDisks(
         spec.name(), disks.targets().values().stream().map(DiskAddress::toString).toList());
+  }
+
+  /// The checks may be hours old.
+  void requireUnchanged() throws IOException {
+    if (!vm.isAsDescribed() || !inspect().equals(actions)) {
+      throw new BusyException(
+          ProblemCode.CONFLICT,
+          "the disks of VM '%s' have changed since they were checked".formatted(spec.name()),
+          "Repeat the command.");
+    }
+  }
+
+  /// Stores some images as one state of the VM.
+  interface Saver {
+    /// @param images with the addresses of their mirrors
+    void save(SequencedMap<Entry, DiskAddress> images, OriginalWriter.State state)
+        throws IOException;
   }
 
   /// Saves the images that will be overwritten. Those that a guard has protected since an earlier
   /// attempt saved them are only partly restored copies.
   ///
-  /// @return true if the snapshot has the VM's definition and firmware state
-  private boolean save(OriginalWriter writer, List<DiskAddress> copies) throws IOException {
+  /// @return true if the VM's definition and firmware state were saved
+  boolean save(Saver saver) throws IOException {
     List<Path> done = guard().filter(Guard::enforced).map(Guard::files).orElse(List.of());
     boolean kept = false;
     // The present definition names other files for the devices of detached images.
     for (boolean attached : List.of(true, false)) {
       SequencedMap<Entry, DiskAddress> images = new LinkedHashMap<>();
-      for (int i = 0; i < copies.size(); i++) {
+      for (int i = 0; i < actions.size(); i++) {
         Entry entry = layout.entries().get(i);
         if (actions.get(i) == Action.OVERWRITE
             && entry.attached() == attached
             && !done.contains(entry.file())) {
-          images.put(entry, copies.get(i).diskOnly());
+          images.put(entry, mirror(i));
         }
       }
       if (!images.isEmpty()) {
-        String name = disks.freeName(KEPT, vm.mirrors());
-        writer.save(
+        saver.save(
             images,
-            name,
             attached
                 ? vm.state()
                 : new OriginalWriter.State(null, null, List.of(), Consistency.CRASH));
-        context.step("restore", "saved");
-        images
-            .values()
-            .forEach(mirror ->
-                hold(
-                    mirror.at(name),
-                    KEPT_HOLDER,
-                    "the state before a restore to the original images"));
-        attempt.warn(
-            "the former state of %s is kept as %s@%s, which is held until you run 'varve snapshot release' for %s"
-                .formatted(
-                    images.keySet().stream()
-                        .map(each -> each.image().device())
-                        .collect(Collectors.joining(", ")),
-                    spec.name(),
-                    name,
-                    images.values().stream()
-                        .map(each -> each.at(name).toString())
-                        .collect(Collectors.joining(", "))));
         kept |= attached;
+        List<Path> begun = begun();
+        if (images.keySet().stream().anyMatch(each -> begun.contains(each.file()))) {
+          attempt.warn(
+              "that state is partly restored; the one from before the restore was saved by its"
+                  + " first attempt. See: varve vm show "
+                  + spec.name());
+        }
       }
     }
     return kept;
   }
 
-  private void hold(DiskAddress snapshot, String holder, String reason) {
-    Snapshots snapshots = dependencies.services().snapshots();
-    if (snapshots.holds(snapshot.diskOnly()).stream()
-        .noneMatch(each -> each.snapshot().equals(snapshot.toString()))) {
-      snapshots.hold(snapshot, holder, reason);
-    }
+  static String devices(Collection<Entry> entries) {
+    return entries.stream().map(each -> each.image().device()).collect(Collectors.joining(", "));
   }
 
-  private void forbidStart(UUID id) throws IOException {
+  /// The mirror of the disk at this position.
+  DiskAddress mirror(int index) {
+    return point.disks().get(index).address(spec);
+  }
+
+  /// The mirrors by the devices that the domain has after the restore.
+  SequencedMap<String, DiskAddress> mirrorsByDevice() {
+    SequencedMap<String, DiskAddress> byDevice = new LinkedHashMap<>();
+    for (Entry each : layout.entries()) {
+      byDevice.put(
+          definesDomain ? each.disk().device() : each.image().device(), mirror(byDevice.size()));
+    }
+    return byDevice;
+  }
+
+  void forbidStart(UUID id) throws IOException {
     Set<Path> inPlace = new LinkedHashSet<>(begun());
     for (int i = 0; i < actions.size(); i++) {
       Path file = layout.entries().get(i).file();
@@ -506,7 +410,7 @@ final class OriginalImages implements RestoreTarget {
   }
 
   /// Whatever happens later, the guest must not continue with its former memory.
-  private void prepareDomain(boolean kept) throws IOException {
+  void prepareDomain(boolean kept) throws IOException {
     if (!vm.exists()) {
       return;
     }
@@ -536,7 +440,7 @@ final class OriginalImages implements RestoreTarget {
     vm.images().dropBackingFiles(standalone);
   }
 
-  private void restoreDomain(Steps steps, boolean kept) throws IOException {
+  void restoreDomain(Steps steps, boolean kept) throws IOException {
     context.step("restore", "firmware");
     if (!vm.exists()) {
       VmCatalog catalog = dependencies.connector().catalog();
@@ -593,8 +497,8 @@ final class OriginalImages implements RestoreTarget {
       throw new RefusedException(
           ProblemCode.CONFLICT,
           "the images of VM '%s' may be partly restored".formatted(row.vm()),
-          "Continue: varve vm restore --resume %s. Or choose another snapshot, such as that of the former state: varve vm revert %s@%s --to-original. To keep the images as they are, first run: rm %s"
-              .formatted(row.vm(), row.vm(), KEPT, ShellWord.of(guard.get().record().toString())));
+          "Continue: varve vm restore --resume %s. Or choose another snapshot, such as the former state, whose name starts with %s and which 'varve vm show %1$s' lists: varve vm revert %1$s@NAME --to-original. To keep the images as they are, first run: rm %s"
+              .formatted(row.vm(), KEPT, ShellWord.of(guard.get().record().toString())));
     }
     release(dependencies, row);
   }

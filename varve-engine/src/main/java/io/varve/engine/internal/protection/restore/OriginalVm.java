@@ -125,12 +125,15 @@ final class OriginalVm {
     return known;
   }
 
-  /// A request that names another snapshot supersedes a restore that has copied its own.
+  /// A request that names another snapshot supersedes a restore that has copied its own. The source
+  /// of a backup always names one.
   private RestorePoint select() throws IOException {
     ReplicaInventory inventory = attempt.inventory();
     RestoreRow earlier = attempt.earlier();
     UUID resumed =
-        earlier == null || (entry != null && spec.snapshot() != null) ? null : earlier.snapshot();
+        earlier == null || (entry != null && (spec.snapshot() != null || attempt.archive() != null))
+            ? null
+            : earlier.snapshot();
     if (entry == null) {
       return RestorePoint.select(inventory, spec, resumed);
     }
@@ -302,6 +305,19 @@ final class OriginalVm {
 
   boolean isRegistered() {
     return entry != null;
+  }
+
+  /// True if it is backed up directly; or else, if it was when the selected backup was written.
+  boolean isDirect() throws IOException {
+    Restores.Archive archive = attempt.archive();
+    // An interrupted attempt may have registered it.
+    return connector
+        .catalog()
+        .find(spec.name())
+        .map(RegisteredVm::isDirect)
+        .orElseGet(() ->
+            archive != null
+                && archive.isDirect(attempt.reader().settings(point.disks().getFirst().replica())));
   }
 
   /// True if its domain is defined.

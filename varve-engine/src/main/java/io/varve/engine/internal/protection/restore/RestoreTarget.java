@@ -2,6 +2,7 @@
 package io.varve.engine.internal.protection.restore;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.protection.replication.TreeFetch;
 import io.varve.engine.internal.protection.restore.live.RestoreOverlays;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
@@ -23,13 +24,15 @@ sealed interface RestoreTarget permits NewDisks, ExistingDisks, OriginalImages {
   /// What a target is selected from.
   ///
   /// @param earlier the row of an interrupted attempt
+  /// @param archive null unless the source is a repository
   record Attempt(
       RestoreDependencies dependencies,
       Restores.Spec spec,
       RestoreOverlays overlays,
       ReplicaReader reader,
       ReplicaInventory inventory,
-      @Nullable RestoreRow earlier) {
+      @Nullable RestoreRow earlier,
+      Restores.@Nullable Archive archive) {
     Context context() {
       return dependencies.context();
     }
@@ -67,6 +70,9 @@ sealed interface RestoreTarget permits NewDisks, ExistingDisks, OriginalImages {
     void complete() throws IOException;
 
     void restoreAutostart() throws IOException;
+
+    /// Reports the ranges of a snapshot that were replaced with zeros.
+    void damaged(UUID snapshot, RangeSet ranges);
   }
 
   /// The selected snapshot, with the addresses that its disks have here.
@@ -99,6 +105,16 @@ sealed interface RestoreTarget permits NewDisks, ExistingDisks, OriginalImages {
   /// True if the source is the VM's own pool, so that nothing is copied or taken over.
   default boolean isOwnSource() {
     return false;
+  }
+
+  /// False if no snapshot is stored in a pool, not even the selected one.
+  default boolean copiesSnapshots() {
+    return !isOwnSource();
+  }
+
+  /// The disks whose selected snapshots must fit into their pools.
+  default List<Restores.Disk> storedDisks() {
+    return point().disks();
   }
 
   /// Adjusts the definition that the VM gets.

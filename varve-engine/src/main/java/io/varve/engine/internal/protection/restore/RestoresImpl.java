@@ -342,7 +342,12 @@ public final class RestoresImpl implements Restores {
   public void abort(Pending restore, Transport transport) {
     abort(restore);
     Spec spec = restore.spec();
-    if (restore.live() || (spec != null && spec.mode() == Mode.LIVE)) {
+    boolean streamed =
+        spec != null
+            && spec.target() == Target.ORIGINAL_IMAGES
+            && transport.archive() != null
+            && services.mirrors().isDirect(restore.name());
+    if (streamed || restore.live() || (spec != null && spec.mode() == Mode.LIVE)) {
       new SourceHold(context, resolver.pool(restore.pool()), restore.name()).abandon(transport);
     }
   }

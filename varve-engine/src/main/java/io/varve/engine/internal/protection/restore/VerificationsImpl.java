@@ -256,7 +256,11 @@ public final class VerificationsImpl implements Verifications {
     pattern(spec);
     return Problems.guard(() -> {
       if (spec.repository() == null) {
-        target(spec, null);
+        // The first direct backup may be still to come.
+        if (spec.pool() != null
+            || connector.catalog().find(spec.vm()).filter(RegisteredVm::isDirect).isEmpty()) {
+          target(spec, null);
+        }
       } else {
         resolver.pool(Objects.requireNonNull(spec.pool()));
         backups.select(spec, null);
@@ -378,13 +382,17 @@ public final class VerificationsImpl implements Verifications {
             + (spec.repository() == null ? "" : " --pool " + spec.pool());
     try {
       labels.requireSameVm(spec);
-      Target target = spec.repository() == null ? target(spec, null) : null;
+      Spec tested = backups.resolve(spec);
+      Target target = tested.repository() == null ? target(spec, null) : null;
       if (pool != null
-          && !pool.equals(target == null ? spec.pool() : target.snapshot.poolDir().row().name())) {
+          && !pool.equals(
+              target == null ? tested.pool() : target.snapshot.poolDir().row().name())) {
         return;
       }
       Result result =
-          (target == null ? verifyBackup(spec, null, backups) : verify(spec, pattern(spec), target))
+          (target == null
+                  ? verifyBackup(tested, null, backups)
+                  : verify(spec, pattern(spec), target))
               .result();
       passed = result.passed();
       text =

@@ -10,6 +10,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.protection.restore.live.DiskErrorWatch;
 import io.varve.engine.internal.protection.restore.live.OverlaySwitch;
 import io.varve.engine.internal.protection.restore.live.RestoreOverlays;
@@ -118,7 +119,13 @@ final class VmRestore implements OverlaySwitch.Host {
     ChosenTarget chosen =
         ChosenTarget.of(
             new RestoreTarget.Attempt(
-                dependencies, requested, overlays, reader, inventory, earlier.orElse(null)));
+                dependencies,
+                requested,
+                overlays,
+                reader,
+                inventory,
+                earlier.orElse(null),
+                transport.archive()));
     this.target = chosen.target();
     this.spec = chosen.spec();
     this.point = target.point();
@@ -206,7 +213,7 @@ final class VmRestore implements OverlaySwitch.Host {
         !target.definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
     HostCheck host =
         new HostCheck(
-            context, spec, reader, inventory, point.disks(), target.imageSpace(), resumed);
+            context, spec, reader, inventory, target.storedDisks(), target.imageSpace(), resumed);
     if (machine == null || defined) {
       return report(host.keeping(isOfLibvirt() ? address : null));
     }
@@ -279,7 +286,7 @@ final class VmRestore implements OverlaySwitch.Host {
           fetcher(bulk, point).history();
         }
       });
-    } else if (!target.isOwnSource()) {
+    } else if (target.copiesSnapshots()) {
       if (resumed) {
         // An earlier attempt may have been live.
         hold().release(reader);
@@ -362,6 +369,11 @@ final class VmRestore implements OverlaySwitch.Host {
     @Override
     public void restoreAutostart() throws IOException {
       VmRestore.this.restoreAutostart(Objects.requireNonNull(machine));
+    }
+
+    @Override
+    public void damaged(UUID snapshot, RangeSet ranges) {
+      losses.damaged(snapshot, ranges);
     }
   }
 

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
@@ -31,6 +32,7 @@ record ScheduleViews(Context context, EngineServices services) {
     int disks = 0;
     int snapshots = 0;
     int used = -1;
+    boolean needsSpace = false;
     Instant last = null;
     Instant next = null;
     for (ScheduleTarget unit : units.all()) {
@@ -42,13 +44,14 @@ record ScheduleViews(Context context, EngineServices services) {
         disks++;
         snapshots += countSnapshots(disk);
         used = Math.max(used, FileSystemUsage.percent(disk.poolDir().root()));
+        needsSpace |= !unit.mirrors() || !MirrorRow.isDirect(context, disk.disk());
         last = later(last, ran);
         Instant due = ScheduledSnapshots.next(unit, ran, now, context.config().zone());
         Instant sure = due == null ? now : due;
         next = next == null || sure.isBefore(next) ? sure : next;
       }
     }
-    boolean full = schedule.stopAt() < 100 && used >= schedule.stopAt();
+    boolean full = needsSpace && schedule.stopAt() < 100 && used >= schedule.stopAt();
     String state =
         disks == 0
             ? withoutDisks(schedule.subject(), units)

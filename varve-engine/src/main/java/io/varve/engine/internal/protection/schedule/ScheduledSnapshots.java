@@ -11,11 +11,14 @@ import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
+import io.varve.engine.internal.access.machine.VmCatalog;
+import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
@@ -27,6 +30,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmGroups;
+import io.varve.engine.view.VmSchedules;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -152,6 +156,33 @@ final class ScheduledSnapshots {
         .forEach((poolDir, disks) ->
             events.attempt(
                 poolDir, "the run of its schedules was not recorded", () -> recordRun(disks, now)));
+  }
+
+  /// Runs the direct backup of one VM. The run is recorded afterwards, so a kill between the two
+  /// repeats the backup.
+  void backUp(List<ScheduleTarget> units, VmSchedules.DirectBackups backups, Instant now) {
+    String vm = Objects.requireNonNull(units.getFirst().vm()).name();
+    List<ResolvedDisk> before = units.stream().flatMap(unit -> unit.disks().stream()).toList();
+    Batch batch = new Batch(units, before, freeName(before, now));
+    events.attempt(
+        units,
+        batch.label(),
+        "no backup",
+        () ->
+            events.withHooks(
+                batch.label(),
+                batch.target(),
+                () -> {
+                  String name = backups.take(vm, batch.name);
+                  // The VM may have other disks now.
+                  recordRun(
+                      List.copyOf(
+                          new VmMembership(context)
+                              .mirrors(Problems.guard(() -> new VmCatalog(context).require(vm)))
+                              .values()),
+                      now);
+                  events.add(Kind.TAKEN, batch.label(), List.of(name), "backed up @" + name);
+                }));
   }
 
   private boolean isUnchanged(Batch batch) {

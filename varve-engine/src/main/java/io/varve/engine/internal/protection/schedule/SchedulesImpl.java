@@ -337,7 +337,8 @@ public final class SchedulesImpl implements VmSchedules {
 
   @Override
   public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard, Hooks hooks) {
-    runWithoutPulls(pool, dryRun, heard, hooks).forEach(pull -> pull(pull, heard, hooks));
+    runWithoutPulls(pool, dryRun, heard, hooks)
+        .forEach(pull -> pull(pull, heard, hooks, DirectBackups.NONE));
   }
 
   @Override
@@ -349,18 +350,19 @@ public final class SchedulesImpl implements VmSchedules {
   }
 
   @Override
-  public void pull(Pull pull, Consumer<UpkeepEvent> events, Hooks hooks) {
+  public void pull(Pull pull, Consumer<UpkeepEvent> events, Hooks hooks, DirectBackups backups) {
     Problems.guard(() -> {
       new UpkeepRun(context, services, vms, new UpkeepReporter(events, hooks), false)
-          .pull(pull.vm());
+          .pull(pull.vm(), backups);
       return true;
     });
   }
 
   @Override
-  public void runFor(String vm, Consumer<UpkeepEvent> events, Hooks hooks) {
+  public void runFor(String vm, Consumer<UpkeepEvent> events, Hooks hooks, DirectBackups backups) {
     Problems.guard(() -> {
-      new UpkeepRun(context, services, vms, new UpkeepReporter(events, hooks), false).runFor(vm);
+      new UpkeepRun(context, services, vms, new UpkeepReporter(events, hooks), false)
+          .runFor(vm, backups);
       return true;
     });
   }

@@ -58,6 +58,9 @@ final class SubjectResolver {
     if (found.isEmpty()) {
       throw none(text);
     }
+    if (found.size() == 2 && isRecordOf(found.getFirst(), found.getLast())) {
+      return found.getLast();
+    }
     if (found.size() == 2 && isAllOf(found.getFirst(), found.getLast())) {
       return found.getFirst();
     }
@@ -77,6 +80,15 @@ final class SubjectResolver {
               + ".");
     }
     return found.getFirst();
+  }
+
+  /// The disks of a VM with direct backups have no data of their own.
+  private boolean isRecordOf(ScheduleSubject disk, ScheduleSubject vm) {
+    return disk.kind() == Kind.DISK
+        && vm.kind() == Kind.VM
+        && Problems.guard(() -> vms.require(vm.name()).isDirect())
+        && services.vms().show(vm.name()).disks().stream()
+            .anyMatch(each -> disk.name().equals(each.disk()));
   }
 
   /// Most VMs have one disk, and both have one name: the disk is meant then.

@@ -111,7 +111,7 @@ final class UpkeepRun {
     return List.copyOf(pulls.values());
   }
 
-  void runFor(String vm) throws IOException {
+  void runFor(String vm, VmSchedules.DirectBackups backups) throws IOException {
     ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
     String subject = new ScheduleSubject(ScheduleSubject.Kind.VM, vm).toString();
     units.problems().stream()
@@ -120,7 +120,7 @@ final class UpkeepRun {
             problem -> events.failed(subject, problem.cause(), problem.text(), problem.cure()));
     run(units, withPeers(units, targetsOf(units, vm)), List.of());
     if (!pulls.isEmpty()) {
-      pull(vm);
+      pull(vm, backups);
     }
   }
 
@@ -146,7 +146,7 @@ final class UpkeepRun {
   }
 
   /// Takes the snapshot of a VM with mirrors if it is still due, and then applies its retention.
-  void pull(String vm) throws IOException {
+  void pull(String vm, VmSchedules.DirectBackups backups) throws IOException {
     Instant now = Instant.ofEpochMilli(context.now());
     List<ScheduleTarget> scheduled =
         targetsOf(ScheduleAssignments.resolve(context, vms, services.vms()), vm).stream()
@@ -156,7 +156,11 @@ final class UpkeepRun {
     List<ScheduleTarget> due =
         scheduled.stream().anyMatch(unit -> take.isDue(unit, now)) ? scheduled : List.of();
     events.enter(FailureCause.Step.SNAPSHOT);
-    take.run(due, List.of(), now);
+    if (!due.isEmpty() && services.mirrors().isDirect(vm)) {
+      take.backUp(due, backups, now);
+    } else {
+      take.run(due, List.of(), now);
+    }
     if (!due.isEmpty() && !take.isDue(due.getFirst(), now)) {
       // The VM may have other disks now.
       ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
@@ -436,6 +440,7 @@ final class UpkeepRun {
   private void prepare(ScheduleTarget unit, boolean due) {
     VmView vm = Objects.requireNonNull(unit.vm());
     ResolvedDisk first = unit.disks().getFirst();
+    boolean direct = isDirect(unit);
     if (due) {
       pulls.put(
           vm.name(),
@@ -445,7 +450,11 @@ final class UpkeepRun {
               ScheduleTarget.disksOf(vm),
               context.read(tx ->
                   unit.disks().stream()
-                      .anyMatch(disk -> tx.snapshots(disk.disk().id()).isEmpty()))));
+                      .anyMatch(disk ->
+                          direct
+                              ? ScheduleRunRow.last(tx, disk.disk()).isEmpty()
+                              : tx.snapshots(disk.disk().id()).isEmpty())),
+              direct));
     } else if (vm.status() != VmStatus.UNREACHABLE) {
       events.attempt(
           List.of(unit),
@@ -455,9 +464,13 @@ final class UpkeepRun {
     }
   }
 
-  /// Reports a pool that is too full.
+  private boolean isDirect(ScheduleTarget unit) {
+    return unit.mirrors() && unit.vm() != null && services.mirrors().isDirect(unit.vm().name());
+  }
+
+  /// Reports a pool that is too full. A direct backup stores nothing there.
   private boolean hasSpace(ScheduleTarget unit, Map<UUID, Integer> used) {
-    for (ResolvedDisk disk : unit.disks()) {
+    for (ResolvedDisk disk : isDirect(unit) ? List.<ResolvedDisk>of() : unit.disks()) {
       PoolDirectory poolDir = disk.poolDir();
       int percent =
           used.computeIfAbsent(poolDir.row().id(), _ -> FileSystemUsage.percent(poolDir.root()));

@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.lifecycle;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.row.RowType;
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// @param formerDomain the UUID that the VM had before `domain`, or null
 /// @param created see [#creationOf]
 /// @param settings like [ReplicaRow#settings]
+/// @param direct the disk is backed up without this mirror, whose active layer must not be read
 public record MirrorRow(
     UUID disk,
     String domain,
@@ -34,7 +36,8 @@ public record MirrorRow(
     @Nullable String formerDomain,
     boolean medium,
     @Nullable String created,
-    @Nullable String settings) {
+    @Nullable String settings,
+    boolean direct) {
   public static final RowType<MirrorRow> ROWS =
       RowType.<MirrorRow>of(
               "mirror",
@@ -49,7 +52,8 @@ public record MirrorRow(
                       .text(row.formerDomain)
                       .flag(row.medium)
                       .text(row.created)
-                      .text(row.settings),
+                      .text(row.settings)
+                      .flag(row.direct),
               in ->
                   new MirrorRow(
                       in.id(),
@@ -61,7 +65,8 @@ public record MirrorRow(
                       in.textOrNull(),
                       Boolean.parseBoolean(in.textOrNull()),
                       in.textOrNull(),
-                      in.textOrNull()))
+                      in.textOrNull(),
+                      Boolean.parseBoolean(in.textOrNull())))
           .ownedBy(MirrorRow::disk);
 
   public static Optional<MirrorRow> of(Context context, DiskRow disk) {
@@ -69,23 +74,45 @@ public record MirrorRow(
   }
 
   public static MirrorRow empty(UUID disk, String domain, String device) {
-    return new MirrorRow(disk, domain, device, null, null, null, null, false, null, null);
+    return new MirrorRow(disk, domain, device, null, null, null, null, false, null, null, false);
   }
+
+  public static boolean isDirect(Context context, DiskRow disk) {
+    return of(context, disk).filter(MirrorRow::direct).isPresent();
+  }
+
+  public MirrorRow asDirect() {
+    return new MirrorRow(
+        disk, domain, device, null, null, source, formerDomain, medium, created, settings, true);
+  }
+
+  /// A complete pull makes it a mirror with data.
 
   public MirrorRow withPull(@Nullable UUID active, @Nullable String newToken) {
     return new MirrorRow(
-        disk, domain, device, active, newToken, source, formerDomain, medium, created, settings);
+        disk,
+        domain,
+        device,
+        active,
+        newToken,
+        source,
+        formerDomain,
+        medium,
+        created,
+        settings,
+        direct && active == null);
   }
 
   public MirrorRow withDomain(String uuid) {
     return uuid.equals(domain)
         ? this
-        : new MirrorRow(disk, uuid, device, layer, null, source, domain, medium, created, settings);
+        : new MirrorRow(
+            disk, uuid, device, layer, null, source, domain, medium, created, settings, direct);
   }
 
   public MirrorRow withSettings(String text) {
     return new MirrorRow(
-        disk, domain, device, layer, token, source, formerDomain, medium, created, text);
+        disk, domain, device, layer, token, source, formerDomain, medium, created, text, direct);
   }
 
   /// The token describes the contents of devices by their names.
@@ -101,7 +128,8 @@ public record MirrorRow(
         formerDomain,
         isMedium,
         creationOf(newSource),
-        settings);
+        settings,
+        direct);
   }
 
   /// When the file of a source was created, which tells it from an earlier one at its path. Null if
@@ -121,8 +149,21 @@ public record MirrorRow(
     }
   }
 
+  /// Refuses the record of a disk that is backed up directly, which would read as zeros.
+  public static void requireData(Context context, DiskRow disk) {
+    if (isDirect(context, disk)) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "'%s' has no data: it only records a disk that is backed up directly"
+              .formatted(disk.name()),
+          "Use a backup of its VM, or let Varve manage its disks with vm adopt. List the VMs: varve"
+              + " vm list");
+    }
+  }
+
   /// Call before the present contents of a disk are read.
   public static void requireComplete(Context context, DiskRow disk) {
+    requireData(context, disk);
     if (of(context, disk).filter(row -> row.layer == null).isPresent()) {
       throw new BusyException(
           ProblemCode.BUSY,

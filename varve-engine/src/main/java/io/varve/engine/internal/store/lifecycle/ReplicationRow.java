@@ -47,23 +47,48 @@ public record ReplicationRow(
                       .text(row.problem)
                       .flag(row.memory)
                       .text(row.code)
-                      .number(StoredValues.millis(row.firstFailure)),
+                      .number(StoredValues.millis(row.firstFailure))
+                      .text(row.position.direct == null ? null : row.position.direct.name)
+                      .number(
+                          row.position.direct == null
+                              ? null
+                              : row.position.direct.taken.toEpochMilli()),
               in ->
-                  new ReplicationRow(
-                      in.id(),
-                      StoredValues.printable(in.text()),
-                      in.flag(),
-                      StoredValues.printable(in.text()),
-                      new Position(
-                          in.idOrNull(),
+                  withDirect(
+                      new ReplicationRow(
+                          in.id(),
+                          StoredValues.printable(in.text()),
                           in.flag(),
-                          in.texts().stream().map(UUID::fromString).toList(),
+                          StoredValues.printable(in.text()),
+                          new Position(
+                              in.idOrNull(),
+                              in.flag(),
+                              in.texts().stream().map(UUID::fromString).toList(),
+                              StoredValues.time(in.numberOrNull())),
+                          StoredValues.printable(in.text()),
+                          Boolean.parseBoolean(in.textOrNull()),
+                          Objects.requireNonNullElse(in.textOrNull(), ""),
                           StoredValues.time(in.numberOrNull())),
-                      StoredValues.printable(in.text()),
-                      Boolean.parseBoolean(in.textOrNull()),
-                      Objects.requireNonNullElse(in.textOrNull(), ""),
+                      in.textOrNull(),
                       StoredValues.time(in.numberOrNull())))
           .ownedBy(ReplicationRow::disk);
+
+  private static ReplicationRow withDirect(
+      ReplicationRow row, @Nullable String name, @Nullable Instant taken) {
+    Position at = row.position;
+    return name == null || taken == null
+        ? row
+        : row.withPosition(
+            new Position(
+                at.base,
+                at.pending,
+                at.others,
+                at.time,
+                new Direct(StoredValues.printable(name), taken)));
+  }
+
+  /// Describes the base of a direct backup, which is no snapshot in the pool.
+  public record Direct(String name, Instant taken) {}
 
   /// The replica's recorded position on the receiver.
   ///
@@ -72,7 +97,17 @@ public record ReplicationRow(
   /// @param others the replicated snapshots that are not ancestors of `base`
   /// @param time when this was last confirmed
   public record Position(
-      @Nullable UUID base, boolean pending, List<UUID> others, @Nullable Instant time) {}
+      @Nullable UUID base,
+      boolean pending,
+      List<UUID> others,
+      @Nullable Instant time,
+      @Nullable Direct direct) {
+
+    public Position(
+        @Nullable UUID base, boolean pending, List<UUID> others, @Nullable Instant time) {
+      this(base, pending, others, time, null);
+    }
+  }
 
   public static String key(UUID disk, String destination) {
     return disk + " " + destination;

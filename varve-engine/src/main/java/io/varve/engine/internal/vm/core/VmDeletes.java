@@ -214,7 +214,11 @@ public record VmDeletes(
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
     for (ResolvedDisk disk : own) {
       DiskAddress address = DiskAddress.parse(disk.address());
-      outcomes.put(address, diskOperations.delete(address, true, spec.grace()));
+      // An undelete would turn a record into a disk of zeros.
+      boolean empty =
+          entry.isDirect() && context.read(tx -> tx.snapshots(disk.disk().id())).isEmpty();
+      outcomes.put(
+          address, diskOperations.delete(address, true, empty ? Duration.ZERO : spec.grace()));
     }
     if (spec.undefine()) {
       undefine(vm, true);

@@ -143,7 +143,9 @@ public final class VmGroupsImpl implements VmGroups {
       if (entry.isMirrored()) {
         throw refusal(
             name,
-            "its disks are left in place, and only mirrored in a pool",
+            entry.isDirect()
+                ? "its disks are left in place, and backed up directly"
+                : "its disks are left in place, and only mirrored in a pool",
             "Leave it out, or move its disks into the pool: see varve vm adopt --help");
       }
       Machine machine = vms.disks().of(name);

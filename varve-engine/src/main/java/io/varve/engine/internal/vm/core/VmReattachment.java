@@ -103,7 +103,8 @@ public final class VmReattachment {
             .mirrors(listed).values().stream()
                 .findFirst()
                 .map(mirror ->
-                    new Mirrors.Settings(mirror.poolDir().row().name(), List.of(), false, false))
+                    Mirrors.Settings.initial(
+                        mirror.poolDir().row().name(), MirrorRow.isDirect(context, mirror.disk())))
                 .orElse(null));
   }
 
@@ -134,11 +135,8 @@ public final class VmReattachment {
             vm,
             mirrors == null
                 ? null
-                : new Mirrors.Settings(
-                    mirrors.pool(),
-                    exclude.stream().map(device -> new Mirrors.Exclusion(device, null)).toList(),
-                    false,
-                    false));
+                : mirrors.withExclusions(
+                    exclude.stream().map(device -> new Mirrors.Exclusion(device, null)).toList()));
     protection.resume(vm.name());
   }
 

@@ -144,6 +144,14 @@ public record VmSnapshotter(
         entry.requireOwned(
             spec.memory() ? "save its memory" : "take a snapshot of only some of them");
       }
+      if (entry.isDirect()) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "VM '%s' is backed up directly, so its snapshots exist only in repositories"
+                .formatted(name),
+            "Back it up: varve backup create %s REPO. For replicas in a pool, give it mirrors: varve vm protect %1$s --no-direct"
+                .formatted(name));
+      }
       return pull(entry, snapshot, spec, remark);
     }
     if (machine.runs() && spec.memory()) {

@@ -5,13 +5,21 @@ import io.varve.engine.vm.VmBackup;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
+import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /// An open chain as the source of a [MirrorCopy].
-record ChainImage(Chain chain) implements VmBackup.Image {
+///
+/// @param progress receives the position of each read
+record ChainImage(Chain chain, Progress progress) implements VmBackup.Image {
+
+  ChainImage(Chain chain) {
+    this(chain, Progress.NONE);
+  }
+
   @Override
   public long size() {
     return chain.size();
@@ -44,6 +52,7 @@ record ChainImage(Chain chain) implements VmBackup.Image {
 
   @Override
   public void read(long offset, ByteBuffer target) throws IOException {
+    progress.advance(offset, size());
     chain.read(GuestOffset.of(offset), target);
   }
 }

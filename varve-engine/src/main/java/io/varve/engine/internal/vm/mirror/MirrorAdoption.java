@@ -57,8 +57,15 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
         for (Mirrors.Disk disk : plan(session)) {
           disks.add(
               new Relocation.Disk(
-                  disk.device(), disk.source(), disk.mirror(), List.of(), 0, false));
-          notes.add("%s stays in place; the VM continues on its mirror".formatted(disk.source()));
+                  disk.device(),
+                  disk.source(),
+                  disk.mirror(),
+                  List.of(),
+                  vm.isDirect() ? session.vm().backup().estimateData(disk.device()) : 0,
+                  false));
+          notes.add(
+              "%s stays in place; the VM continues on its %s"
+                  .formatted(disk.source(), vm.isDirect() ? "copy in the pool" : "mirror"));
         }
         mirrors.of(vm.name()).values().stream()
             .map(ResolvedDisk::address)
@@ -146,7 +153,9 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
   private void requireOff(VmSession session) throws VmException {
     if (session.vm().state() != VmState.OFF || session.vm().managedSave() != null) {
       throw refusal(
-          "it can switch to them only while it is shut down",
+          vm.isDirect()
+              ? "it can be adopted only while it is shut down"
+              : "it can switch to them only while it is shut down",
           "Shut it down first: varve vm stop " + vm.name());
     }
     NextStartGuard.requireNotSavedToFile(session);
@@ -154,7 +163,10 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
 
   private RefusedException refusal(String why, String cure) {
     return new RefusedException(
-        ProblemCode.VM_REFUSED, "VM '%s' has mirrors, and %s".formatted(vm.name(), why), cure);
+        ProblemCode.VM_REFUSED,
+        "VM '%s' %s, and %s"
+            .formatted(vm.name(), vm.isDirect() ? "is backed up directly" : "has mirrors", why),
+        cure);
   }
 
   private String snapshotName() throws IOException {

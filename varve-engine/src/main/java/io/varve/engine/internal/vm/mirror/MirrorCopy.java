@@ -2,6 +2,7 @@
 package io.varve.engine.internal.vm.mirror;
 
 import io.varve.engine.internal.store.pool.Waits;
+import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.vm.VmBackup;
 import io.varve.ffi.IoMemory;
 import io.varve.image.GuestOffset;
@@ -41,8 +42,15 @@ final class MirrorCopy {
 
   /// The source's maps of one window; see [VmBackup.Image].
   private record Window(long offset, long length, BitSet data, @Nullable BitSet changed) {
+    /// The holes, and the blocks that may have changed.
     BitSet wanted() {
-      return blocksToCompare(data, changed, (int) Math.ceilDiv(length, BLOCK));
+      BitSet wanted = new BitSet();
+      wanted.set(0, (int) Math.ceilDiv(length, BLOCK));
+      if (changed != null) {
+        wanted.andNot(data);
+        wanted.or(changed);
+      }
+      return wanted;
     }
 
     long bytesToRead() {
@@ -89,16 +97,39 @@ final class MirrorCopy {
       long length = Math.min(WINDOW, size - offset);
       windows.add(
           new Window(offset, length, source.data(offset, length), source.changed(offset, length)));
-      total += windows.getLast().bytesToRead();
     }
+    markTruncated(windows);
+    total = windows.stream().mapToLong(Window::bytesToRead).sum();
     progress.advance(0, total);
-    try (ExecutorService reader =
-        Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("pull").factory())) {
+    try (ExecutorService reader = newReader()) {
       for (Window window : windows) {
         copy(window, reader);
       }
     }
     return written;
+  }
+
+  /// Compares only these ranges, which are ascending and start at a block.
+  void run(List<SnapshotContent.Extent> ranges) throws IOException {
+    total = ranges.stream().mapToLong(SnapshotContent.Extent::length).sum();
+    progress.advance(0, total);
+    try (ExecutorService reader = newReader()) {
+      for (SnapshotContent.Extent range : ranges) {
+        for (long at = 0; at < range.length(); at += BLOCKS_PER_READ * BLOCK) {
+          request(
+              range.offset() + at,
+              (int) Math.min(BLOCKS_PER_READ * BLOCK, range.length() - at),
+              reader);
+        }
+      }
+      while (!pending.isEmpty()) {
+        storeNext();
+      }
+    }
+  }
+
+  private static ExecutorService newReader() {
+    return Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("pull").factory());
   }
 
   private void copy(Window window, Executor reader) throws IOException {
@@ -126,18 +157,30 @@ final class MirrorCopy {
     }
   }
 
-  /// A bitmap misses the range that a disk has lost by shrinking and growing again. So all holes
-  /// are compared too, and the last clean block with data, which the cut may have split.
-  private static BitSet blocksToCompare(BitSet data, @Nullable BitSet changed, int count) {
-    BitSet wanted = new BitSet();
-    wanted.set(0, count);
-    if (changed != null) {
-      BitSet clean = (BitSet) data.clone();
-      clean.andNot(changed);
-      clean.clear(Math.max(0, clean.length() - 1));
-      wanted.andNot(clean);
+  /// A bitmap misses the range that a disk has lost by shrinking and growing again, and QEMU may
+  /// still report it as data. Its clean blocks read as zeros, so the cut is in or after the last
+  /// clean block that does not.
+  private void markTruncated(List<Window> windows) throws IOException {
+    for (Window window : windows.reversed()) {
+      BitSet changed = window.changed;
+      if (changed == null) {
+        continue;
+      }
+      for (int block = window.data.length() - 1;
+          block >= 0;
+          block = window.data.previousSetBit(block - 1)) {
+        long at = window.offset + (long) block * BLOCK;
+        int length = (int) Math.min(BLOCK, window.offset + window.length - at);
+        if (!changed.get(block) && !mirror.readsAsZero(GuestOffset.of(at), length)) {
+          changed.set(block);
+          Waits.requireWanted();
+          source.read(at, present.clear().limit(length));
+          if (!present.rewind().equals(zeros.slice(0, length))) {
+            return;
+          }
+        }
+      }
     }
-    return wanted;
   }
 
   /// Returns true if the range had data.

@@ -19,6 +19,7 @@ import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.ReadRate;
@@ -91,24 +92,20 @@ public record MirrorDisks(
       throws IOException {
     List<ResolvedDisk> known = new ArrayList<>(of(session.name()).values());
     PoolDirectory poolDir =
-        known.isEmpty() ? new Resolver(context).pool(settings.pool()) : known.getFirst().poolDir();
-    poolDir.requirePresent();
-    if (!poolDir.virtual() || ClusterRow.isShared(context, poolDir)) {
-      throw new RefusedException(
-          ProblemCode.NOT_ALLOWED_HERE,
-          "pool '%s' is external storage or shared in a cluster, so it cannot store mirrors"
-              .formatted(poolDir.row().name()),
-          "Use a local pool: varve pool create NAME DIR");
+        known.isEmpty() ? poolOf(settings).orElse(null) : known.getFirst().poolDir();
+    if (poolDir != null) {
+      requireLocal(poolDir);
+      String domain = Objects.requireNonNull(session.vm().identity()).id();
+      known.addAll(new VmMembership(context).otherMirrors(poolDir, domain, known));
     }
-    String domain = Objects.requireNonNull(session.vm().identity()).id();
-    known.addAll(new VmMembership(context).otherMirrors(poolDir, domain, known));
     Map<VmBackup.Source, ResolvedDisk> matched = match(session.name(), selected, known);
     Set<String> taken = new HashSet<>();
-    if (matched.size() < selected.size()) {
+    if (poolDir != null && matched.size() < selected.size()) {
       context
           .read(tx -> tx.disksOfPool(poolDir.row().id()))
           .forEach(disk -> taken.add(disk.name()));
     }
+    String pool = poolDir == null ? settings.pool() : poolDir.row().name();
     List<Mirrors.Disk> planned = new ArrayList<>();
     for (VmBackup.Source source : selected) {
       ResolvedDisk mirror = matched.get(source);
@@ -117,9 +114,7 @@ public record MirrorDisks(
               ? session.name()
               : Names.withSuffix(session.name(), "-" + source.device());
       String address =
-          mirror != null
-              ? mirror.address()
-              : poolDir.row().name() + "/" + FreeNames.derive(name, taken);
+          mirror != null ? mirror.address() : pool + "/" + FreeNames.derive(name, taken);
       planned.add(
           new Mirrors.Disk(
               source.device(),
@@ -130,6 +125,31 @@ public record MirrorDisks(
               source.supportsBitmap()));
     }
     return planned;
+  }
+
+  /// Empty for the records of direct backups, whose pool may be created after the plan.
+  Optional<PoolDirectory> poolOf(Mirrors.Settings settings) {
+    return settings.direct() && context.read(tx -> tx.pool(settings.pool())).isEmpty()
+        ? Optional.empty()
+        : Optional.of(new Resolver(context).pool(settings.pool()));
+  }
+
+  private void requireLocal(PoolDirectory poolDir) throws IOException {
+    poolDir.requirePresent();
+    if (!poolDir.virtual() || ClusterRow.isShared(context, poolDir)) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "pool '%s' is external storage or shared in a cluster, so it cannot store mirrors"
+              .formatted(poolDir.row().name()),
+          "Use a local pool: varve pool create NAME DIR");
+    }
+  }
+
+  /// Where the scratch files of a direct backup go if neither the images' file system nor the
+  /// system drive can take them.
+  VmBackup.Pool scratchOfDirect(Path folder) {
+    return new VmBackup.Pool(
+        folder, FreeSpaceGuard.in(context, folder).kept(), context.config().reserve(), false);
   }
 
   /// A disk may have got another device, or another file through an external snapshot. Only its own
@@ -194,7 +214,9 @@ public record MirrorDisks(
   }
 
   /// Creates the missing mirrors, and records the planned ones as the VM's disks.
-  void create(VmSession session, List<Mirrors.Disk> planned) throws IOException {
+  ///
+  /// @param direct they are only records
+  void create(VmSession session, List<Mirrors.Disk> planned, boolean direct) throws IOException {
     String domain = Objects.requireNonNull(session.vm().identity()).id();
     Resolver resolver = new Resolver(context);
     // First, because the present mirrors link the others to a domain's former UUID.
@@ -205,15 +227,7 @@ public record MirrorDisks(
       DiskAddress address = DiskAddress.parseDisk(each.mirror());
       if (resolver.idOf(each.mirror()).isEmpty()
           || MirrorRow.of(context, resolver.disk(address).disk()).isEmpty()) {
-        Path file =
-            disks
-                .create(
-                    Objects.requireNonNull(address.pool()),
-                    address.disk(),
-                    DiskSpec.of(Math.max(VmBackup.BLOCK, each.size())))
-                .file();
-        // Clones and boot tests inherit the owner.
-        Ownership.of(resolver.disk(address).poolDir().folder()).giveOwnerTo(file);
+        createDisk(address, each.size());
       }
       DiskRow disk = resolver.disk(address).disk();
       Optional<MirrorRow> stored = MirrorRow.of(context, disk);
@@ -221,14 +235,28 @@ public record MirrorDisks(
           stored
               .orElse(MirrorRow.empty(disk.id(), domain, each.device()))
               .withSource(each.device(), each.source(), each.kind() == VmBackup.Kind.MEDIUM);
-      if (!stored.equals(Optional.of(row))) {
-        context.write(tx -> MirrorRow.ROWS.in(tx, disk.pool()).put(row));
+      MirrorRow wanted = direct ? row.asDirect() : row;
+      if (!stored.equals(Optional.of(wanted))) {
+        context.write(tx -> MirrorRow.ROWS.in(tx, disk.pool()).put(wanted));
       }
     }
     connector
         .catalog()
         .recordDisks(session.name(), planned.stream().map(Mirrors.Disk::mirror).toList());
     former(session.name()).forEach(this::endUpdates);
+  }
+
+  /// The caller makes it a mirror.
+  public void createDisk(DiskAddress address, long size) throws IOException {
+    Path file =
+        disks
+            .create(
+                Objects.requireNonNull(address.pool()),
+                address.disk(),
+                DiskSpec.of(Math.max(VmBackup.BLOCK, size)))
+            .file();
+    // Clones and boot tests inherit the owner.
+    Ownership.of(new Resolver(context).disk(address).poolDir().folder()).giveOwnerTo(file);
   }
 
   /// The replicas of a former mirror get no more snapshots, which is no failure.
@@ -258,20 +286,31 @@ public record MirrorDisks(
   ///
   /// @return false if the mirror had these contents already
   boolean fill(ResolvedDisk mirror, VmBackup.Image image, Progress progress) throws IOException {
-    boolean resized = image.size() != mirror.disk().size();
-    if (resized) {
-      operations.onDisk(
-          DiskAddress.parseDisk(mirror.address()),
-          found -> {
-            disks.resize().resize(requireSame(mirror, found), image.size(), true);
-            return true;
-          });
-    }
+    boolean resized = resize(mirror, image.size());
     try (Sources.Opened opened = open(mirror)) {
       ReadRate rate = ReadRate.of(context, mirror.poolDir());
       boolean written = new MirrorCopy(image, opened.chain(), progress, rate::acquire).run();
       opened.chain().flush();
       return written || resized;
+    }
+  }
+
+  /// Returns false if it had that size already.
+  boolean resize(ResolvedDisk mirror, long size) {
+    return size != mirror.disk().size()
+        && operations.onDisk(
+            DiskAddress.parseDisk(mirror.address()),
+            found -> {
+              disks.resize().resize(requireSame(mirror, found), size, true);
+              return true;
+            });
+  }
+
+  /// Makes the active layer read as zeros, and frees its data.
+  public void clear(ResolvedDisk mirror) throws IOException {
+    try (Sources.Opened opened = open(mirror)) {
+      MirrorCopy.clear(opened.chain(), 0, opened.chain().size());
+      opened.chain().flush();
     }
   }
 
@@ -281,10 +320,7 @@ public record MirrorDisks(
       if (row(mirror).layer() == null
           && !hasSnapshot(mirror)
           && !DiskChanges.isUnchanged(context, mirror)) {
-        try (Sources.Opened opened = open(mirror)) {
-          MirrorCopy.clear(opened.chain(), 0, opened.chain().size());
-          opened.chain().flush();
-        }
+        clear(mirror);
       }
     }
   }

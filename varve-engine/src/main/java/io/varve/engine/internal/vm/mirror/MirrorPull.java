@@ -43,6 +43,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One snapshot of a VM with mirrors: it reads the disks as of one instant, updates the mirrors,
@@ -138,7 +139,7 @@ public final class MirrorPull {
         present.stream()
             .filter(source -> adoption == null || source.kind() == VmBackup.Kind.DISK)
             .toList();
-    mirrors.create(session, mirrors.plan(session, settings, selected));
+    mirrors.create(session, mirrors.plan(session, settings, selected), false);
     try {
       mirrors.release().discardPartial(vm());
       for (ResolvedDisk disk : mirrors.of(vm).values()) {
@@ -146,6 +147,9 @@ public final class MirrorPull {
         FreeSpaceGuard.requireForLayer(context, disk.poolDir());
       }
       try (VmBackup.Reading reading = read(settings, spec, adoption == null)) {
+        Stream.ofNullable(reading.fullRead())
+            .map(VmBackup.Reading::fullReadNote)
+            .forEach(notes::add);
         notes.addAll(reading.notes());
         context.step(STEPS, "snapshot");
         notes.addAll(
@@ -245,10 +249,7 @@ public final class MirrorPull {
       return Placeholder.read(session.vm(), new Workspace());
     }
     String since = mirrors.selection().token(disks.values());
-    if (since == null) {
-      // The driver is about to reuse the names of their bitmaps.
-      disks.values().forEach(disk -> mirrors.update(disk, row -> row.withPull(row.layer(), null)));
-    }
+
     VmBackup.Request request =
         new VmBackup.Request(
             Objects.requireNonNull(vm().vmId()),
@@ -312,11 +313,7 @@ public final class MirrorPull {
   private final class Workspace implements VmBackup.Workspace {
     @Override
     public Path scratch(String device, long size) throws IOException {
-      Path name = Path.of("scratch-" + device + PoolDirectory.SUFFIX);
-      try (FileStorage file = fence.createStaged(name, LockMode.NONE)) {
-        Qcow2Create.create(file, Qcow2CreateOptions.ofSize(size));
-      }
-      return fence.useInPlace(name);
+      return createScratch(fence, device, size);
     }
 
     @Override
@@ -338,7 +335,16 @@ public final class MirrorPull {
     }
   }
 
-  private static byte[] readStable(Path file) throws IOException {
+  /// See [VmBackup.Workspace#scratch].
+  static Path createScratch(Fence fence, String device, long size) throws IOException {
+    Path name = Path.of("scratch-" + device + PoolDirectory.SUFFIX);
+    try (FileStorage file = fence.createStaged(name, LockMode.NONE)) {
+      Qcow2Create.create(file, Qcow2CreateOptions.ofSize(size));
+    }
+    return fence.useInPlace(name);
+  }
+
+  static byte[] readStable(Path file) throws IOException {
     for (int attempt = 0; attempt < 5; attempt++) {
       byte[] content = Files.readAllBytes(file);
       if (Arrays.equals(content, Files.readAllBytes(file))) {

@@ -4,6 +4,7 @@ package io.varve.engine.internal.vm.mirror;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.access.drift.FormerFiles;
@@ -26,6 +27,7 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -107,9 +109,19 @@ public record MirrorRelease(
     }
   }
 
-  /// @throws RefusedException if the VM has mirrors, and its domain still exists
+  /// @throws RefusedException if the VM has mirrors without data, or its domain still exists
   public static void requireDomainGone(VmConnector connector, RegisteredVm vm, String action)
       throws IOException {
+    if (vm.isDirect()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' is backed up directly, and has no disks in a pool, so Varve cannot %s"
+              .formatted(vm.name(), action),
+          ("Restore its own images: varve vm restore repo::NAME/%s --to-original. To run it from a"
+                  + " pool instead, delete its records first, which leaves its backups: varve vm"
+                  + " delete %1$s")
+              .formatted(vm.name()));
+    }
     if (vm.isMirrored() && hasDomain(connector, vm)) {
       vm.requireOwned(
           action + " while its domain exists",
@@ -217,11 +229,10 @@ public record MirrorRelease(
     UUID owner = vm.vmId();
     if (settings != null && owner != null && hasDomain(connector, vm)) {
       try (VmSession session = connector.hypervisor(vm)) {
-        session
-            .vm()
-            .backup()
-            .cleanUp(owner, settings.bitmaps())
-            .forEach(context.config().progress()::warning);
+        // Only the mirrors of earlier releases had bitmaps that outlast QEMU.
+        boolean bitmaps =
+            settings.bitmaps() && !(settings.direct() && session.vm().state() == VmState.OFF);
+        session.vm().backup().cleanUp(owner, bitmaps).forEach(context.config().progress()::warning);
       }
     }
   }

@@ -125,7 +125,7 @@ record MirrorSpace(Context context, String vm, PoolDirectory poolDir, int stopAt
                 limited
                     ? "the file system must stay below %d%%".formatted(stopAt)
                     : FreeSpaceGuard.formatBytes(keepFree()) + " must stay free"),
-        "Free some space on its file system, or move the mirrors: varve vm move %s --pool OTHER. Or %s"
+        "Free some space on its file system, or move the mirrors: varve vm move %1$s --pool OTHER. Backups to a repository need no mirrors with: varve vm protect %1$s --direct. Or %2$s"
             .formatted(vm, alternative));
   }
 }

@@ -7,6 +7,7 @@ import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.pool.PoolLocks;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmGoneException;
@@ -31,6 +32,9 @@ public record MirrorUpkeep(MirrorDisks mirrors, VmProtection protection) {
       if (lock != null) {
         try (VmSession session = mirrors.connector().hypervisor(vm)) {
           session.vm().backup().cleanUp(owner, false);
+          if (settings.direct()) {
+            return;
+          }
           if (mirrors.of(name).values().stream()
               .anyMatch(each -> mirrors.row(each).layer() == null)) {
             mirrors.release().discardPartial(vm);
@@ -43,6 +47,13 @@ public record MirrorUpkeep(MirrorDisks mirrors, VmProtection protection) {
         }
       }
     }
+  }
+
+  /// True for a VM whose disks are read straight into repositories.
+  public boolean isDirect(String vm) {
+    return Problems.guard(() -> mirrors.connector().catalog().find(vm))
+        .filter(RegisteredVm::isDirect)
+        .isPresent();
   }
 
   /// The former mirrors of a VM whose removal was accepted. An earlier release, whose rows have no

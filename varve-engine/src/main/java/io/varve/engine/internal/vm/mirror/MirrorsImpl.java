@@ -17,6 +17,7 @@ import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.lifecycle.GenerationRow;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.ReplicaRow;
+import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
@@ -63,11 +64,15 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
           .read(tx -> {
             Map<String, String> sources = new HashMap<>();
             Set<String> media = new HashSet<>();
+            Set<String> direct = new HashSet<>();
             int replicas = 0;
             List<DiskRow> disks = tx.disksOfPool(id);
             for (DiskRow disk : disks) {
               String address = pool + "/" + disk.name();
               MirrorRow mirror = MirrorRow.ROWS.in(tx, id).get(disk.id()).orElse(null);
+              if (mirror != null && mirror.direct()) {
+                direct.add(address);
+              }
               if (mirror == null) {
                 replicas += ReplicaRow.of(tx, disk).isPresent() ? 1 : 0;
               } else if (mirror.medium()) {
@@ -76,7 +81,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
                 sources.put(address, Objects.requireNonNullElse(mirror.source(), ""));
               }
             }
-            return new Mirrors.Contents(disks.size(), replicas, sources, media);
+            return new Mirrors.Contents(disks.size(), replicas, sources, media, direct);
           });
     });
   }
@@ -225,7 +230,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
             mirrors.plan(
                 session, settings, mirrors.selection().select(session, settings, _ -> true));
         if (!dryRun) {
-          if (known != null && !settings.bitmaps()) {
+          if (known != null && (!settings.bitmaps() || settings.direct() != known.isDirect())) {
             MirrorRelease.cleanDomain(mirrors.context(), mirrors.connector(), known);
           }
           catalog().publisher().setMirrors(name, domain.address(), domain.uuid(), settings);
@@ -242,7 +247,10 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
               protection.release(name, mirror);
             }
           }
-          mirrors.create(session, planned);
+          mirrors.create(session, planned, settings.direct());
+          if (known != null && known.isDirect() && !settings.direct()) {
+            makeSnapshotDue(name);
+          }
           if (known == null) {
             mirrors.recordFormerAsDetached(name, sources);
           }
@@ -256,12 +264,43 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
         return new Mirrors.Plan(
             name,
             planned,
-            dryRun ? space(session, planned) : null,
+            !dryRun
+                ? null
+                : settings.direct()
+                    ? spaceOfDirect(session, planned, known)
+                    : space(session, planned),
             unsaved,
             !backup.yieldsToStart()
                 && planned.stream().anyMatch(disk -> !Placeholder.is(disk.device())));
       }
     });
+  }
+
+  /// Mirrors that were records have no data until their first snapshot.
+  private void makeSnapshotDue(String vm) throws IOException {
+    for (ResolvedDisk mirror : mirrors.of(vm).values()) {
+      mirrors
+          .context()
+          .write(tx -> ScheduleRunRow.ROWS.in(tx, mirror.disk().pool()).delete(mirror.disk().id()));
+    }
+  }
+
+  /// The pool needs none of it. Null unless the VM is new.
+  private Mirrors.@Nullable Space spaceOfDirect(
+      VmSession session, List<Mirrors.Disk> planned, @Nullable RegisteredVm known)
+      throws IOException {
+    List<String> devices = Placeholder.others(planned.stream().map(Mirrors.Disk::device).toList());
+    if (devices.isEmpty() || (known != null && known.isMirrored())) {
+      return null;
+    }
+    List<String> unknown = new ArrayList<>();
+    long bytes = estimateData(session, devices, unknown);
+    VmBackup.Scratch scratch =
+        session
+            .vm()
+            .backup()
+            .scratch(devices, mirrors.scratchOfDirect(mirrors.context().config().home()));
+    return new Mirrors.Space(bytes, unknown, Long.MAX_VALUE, Long.MAX_VALUE, scratch);
   }
 
   private Mirrors.@Nullable Space space(VmSession session, List<Mirrors.Disk> planned)
@@ -323,7 +362,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '%s' has a disk in a pool, so its disks cannot be mirrored".formatted(vm.name()),
-          "Omit --leave-disks.");
+          "Omit --leave-disks and --direct.");
     }
   }
 
@@ -354,7 +393,10 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
   private Set<UUID> formerMirrors(Mirrors.Domain domain, Mirrors.Settings settings)
       throws IOException {
     Context context = mirrors.context();
-    UUID pool = new Resolver(context).pool(settings.pool()).row().id();
+    UUID pool = mirrors.poolOf(settings).map(poolDir -> poolDir.row().id()).orElse(null);
+    if (pool == null) {
+      return Set.of();
+    }
     try (VmSession session = VmConnector.hypervisor(domain.name(), domain.address())) {
       List<String> devices =
           session.vm().backup().sources().stream()
@@ -390,10 +432,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
         catalog()
             .publisher()
             .setMirrors(
-                name,
-                vm.address(),
-                Objects.requireNonNull(vm.id()),
-                new Mirrors.Settings(settings.pool(), settings.exclude(), false, settings.plain()));
+                name, vm.address(), Objects.requireNonNull(vm.id()), settings.withoutBitmaps());
         mirrors.release().discardPartial(vm);
       }
       return true;

@@ -168,19 +168,26 @@ record OriginalFile(VmImages.Image image, Path file) {
   /// Writes the blocks that differ, as a guest would, so that internal snapshots keep their data
   /// and dirty bitmaps record the change.
   ///
+  /// @param changes null to compare everything
   /// @return false if it stays larger than the snapshot
-  boolean overwrite(SnapshotContent content, Progress progress) throws IOException {
+  boolean overwrite(
+      SnapshotContent content, @Nullable List<SnapshotContent.Extent> changes, Progress progress)
+      throws IOException {
     try (Chain chain = open(true)) {
       boolean fixed = isDevice() && image.format().equals("raw");
       if (chain.size() != content.size() && !fixed) {
         chain.resize(content.size());
       }
-      copy(content, chain, progress);
+      copy(content, chain, changes, progress);
       return chain.size() == content.size();
     }
   }
 
-  private static void copy(SnapshotContent content, Chain target, Progress progress)
+  private static void copy(
+      SnapshotContent content,
+      Chain target,
+      @Nullable List<SnapshotContent.Extent> changes,
+      Progress progress)
       throws IOException {
     VmBackup.Image present = new ChainImage(target);
     VmBackup.Image source =
@@ -210,7 +217,12 @@ record OriginalFile(VmImages.Image image, Path file) {
             content.read(offset, buffer);
           }
         };
-    new MirrorCopy(source, target, progress, _ -> {}).run();
+    MirrorCopy copy = new MirrorCopy(source, target, progress, _ -> {});
+    if (changes == null) {
+      copy.run();
+    } else {
+      copy.run(changes);
+    }
     target.flush();
   }
 
@@ -243,7 +255,7 @@ record OriginalFile(VmImages.Image image, Path file) {
         }
       }
       try (Chain chain = Chain.open(temporary, format, ChainOptions.readWrite(OpenGate.closed()))) {
-        copy(content, chain, progress);
+        copy(content, chain, null, progress);
       }
       setOwner(temporary, replace ? file : folder, warnings);
       try (FileStorage storage =

@@ -382,8 +382,11 @@ public final class OriginalLayout {
   }
 
   static String moveAway(Entry entry) {
-    return "To get a new image instead, move this one away: mv -n %s %s"
-        .formatted(ShellWord.of(entry.file.toString()), ShellWord.of(entry.file + ".old"));
+    return "To get a new image instead, move this one away: " + moveCommand(entry.file);
+  }
+
+  public static String moveCommand(Path image) {
+    return "mv -n %s %s".formatted(ShellWord.of(image.toString()), ShellWord.of(image + ".old"));
   }
 
   private RefusedException foreign(Entry entry) {

@@ -16,12 +16,15 @@ import io.varve.engine.internal.vm.mirror.OriginalLayout.Entry;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.recovery.Restores.Image.Action;
+import io.varve.engine.replica.LiveState;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.chain.Chain;
 import io.varve.image.op.Progress;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,8 +35,8 @@ import java.util.Objects;
 import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
-/// Saves the original images of a VM in its mirrors, and writes snapshots to them. The caller holds
-/// the lock of [MirrorRelease#lock].
+/// Reads and saves the original images of a VM, and writes snapshots to them. The caller holds the
+/// lock of [MirrorRelease#lock].
 ///
 /// An image stays locked from its save until its write, so that no change can come between.
 public final class OriginalWriter implements Closeable {
@@ -102,6 +105,43 @@ public final class OriginalWriter implements Closeable {
     }
   }
 
+  /// An image as it is now. It stays locked until its write.
+  ///
+  /// @param phase for the progress of its reads; null to report none
+  public VmBackup.Image read(Entry entry, @Nullable String phase) throws IOException {
+    Chain chain = saved.get(entry.file());
+    if (chain == null) {
+      chain = entry.original().open(false);
+      saved.put(entry.file(), chain);
+    }
+    return new ChainImage(
+        chain,
+        phase == null ? Progress.NONE : context.progress(phase + " " + entry.disk().device()));
+  }
+
+  /// What these images contain now, for a repository.
+  ///
+  /// @param images with the addresses of their mirrors
+  public LiveState describe(SequencedMap<Entry, DiskAddress> images, String name, State state)
+      throws IOException {
+    List<LiveStates.Member> members = new ArrayList<>();
+    for (Map.Entry<Entry, DiskAddress> each : images.entrySet()) {
+      members.add(
+          new LiveStates.Member(
+              each.getKey().image().device(), resolve(each.getValue()), read(each.getKey(), null)));
+    }
+    Map<String, byte[]> firmware = new LinkedHashMap<>();
+    for (VmFile file : state.firmware) {
+      firmware.put(file.name(), Files.readAllBytes(file.file()));
+    }
+    return new LiveStates(context, vm, state.program, state.definition, firmware, context.now())
+        .of(
+            new LiveStates.Label(name, false, "the state before a restore"),
+            members,
+            state.consistency,
+            state.consistency);
+  }
+
   /// It may use the space above the limit of schedules, but not the pool's reserve.
   private void fill(Entry entry, ResolvedDisk mirror) throws IOException {
     mirrors.update(mirror, row -> row.withPull(null, null));
@@ -140,7 +180,14 @@ public final class OriginalWriter implements Closeable {
   }
 
   /// Makes an image equal to a snapshot, durably, and records it as the source of its mirror.
-  public void write(Entry entry, Action action, DiskAddress mirror, SnapshotContent content)
+  ///
+  /// @param changes the only ranges in which an existing image differs; null to compare all
+  public void write(
+      Entry entry,
+      Action action,
+      DiskAddress mirror,
+      SnapshotContent content,
+      @Nullable List<SnapshotContent.Extent> changes)
       throws IOException {
     Chain lock = saved.remove(entry.file());
     if (lock != null) {
@@ -157,7 +204,7 @@ public final class OriginalWriter implements Closeable {
       original.format(content.size());
     }
     if (action == Action.OVERWRITE || (action == Action.REPLACE && original.isDevice())) {
-      if (!original.overwrite(content, progress)) {
+      if (!original.overwrite(content, changes, progress)) {
         warn(
             "%s is larger than the snapshot; the rest of it stays as it is"
                 .formatted(entry.path()));
@@ -183,6 +230,13 @@ public final class OriginalWriter implements Closeable {
   ///
   /// @param restored by device
   public void record(SequencedMap<String, DiskAddress> restored, String uuid) throws IOException {
+    recordDirect(restored, uuid);
+    restored.values().forEach(this::markComplete);
+  }
+
+  /// Like [#record], for mirrors without data.
+  public void recordDirect(SequencedMap<String, DiskAddress> restored, String uuid)
+      throws IOException {
     List<String> addresses =
         new ArrayList<>(
             restored.values().stream().map(each -> each.diskOnly().toString()).toList());
@@ -200,14 +254,12 @@ public final class OriginalWriter implements Closeable {
     }
     new VmMembership(context).addDetached(vm.name(), displaced);
     mirrors.connector().catalog().recordDisks(vm.name(), addresses);
-    restored.forEach((device, address) -> {
-      mirrors.update(
-          resolve(address),
-          row ->
-              row.withDomain(uuid)
-                  .withSource(device, Objects.requireNonNull(row.source()), row.medium()));
-      markComplete(address);
-    });
+    restored.forEach((device, address) ->
+        mirrors.update(
+            resolve(address),
+            row ->
+                row.withDomain(uuid)
+                    .withSource(device, Objects.requireNonNull(row.source()), row.medium())));
   }
 
   @Override

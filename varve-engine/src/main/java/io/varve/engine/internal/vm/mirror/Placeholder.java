@@ -11,7 +11,9 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +32,30 @@ public final class Placeholder {
 
   /// The token of a pull that has read no drive.
   static final String TOKEN = "no-disk";
+
+  /// Its contents.
+  static final VmBackup.Image EMPTY =
+      new VmBackup.Image() {
+        @Override
+        public long size() {
+          return VmBackup.BLOCK;
+        }
+
+        @Override
+        public BitSet data(long offset, long length) {
+          return new BitSet();
+        }
+
+        @Override
+        public BitSet changed(long offset, long length) {
+          return new BitSet();
+        }
+
+        @Override
+        public void read(long offset, ByteBuffer target) {
+          target.put(new byte[target.remaining()]);
+        }
+      };
 
   private Placeholder() {}
 

@@ -13,6 +13,7 @@ import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.ReplicaLossRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.lifecycle.RetainedRow;
+import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.lifecycle.ThinnedRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.HiddenPools;
@@ -111,6 +112,26 @@ public record ReplicationState(Context context) {
                 .withPosition(
                     new ReplicationRow.Position(base, !current, others, updated(row, reached, now)))
                 .withProblem(problem == null ? "" : problem, null));
+  }
+
+  /// Records that a repository has a direct backup now.
+  public void backedUp(ResolvedDisk disk, String to, UUID snapshot, ReplicationRow.Direct backup) {
+    ReplicationRow.Position position =
+        new ReplicationRow.Position(
+            snapshot, false, List.of(), Instant.ofEpochMilli(context.now()), backup);
+    change(
+        disk,
+        to,
+        true,
+        row -> row.withName(disk.disk().name()).withPosition(position).withProblem("", null));
+  }
+
+  /// True if a backup is of the last run of the disk's schedule, or later.
+  public boolean isCurrent(ResolvedDisk disk, Instant taken) {
+    return context
+        .read(tx -> ScheduleRunRow.last(tx, disk.disk()))
+        .filter(taken::isBefore)
+        .isEmpty();
   }
 
   /// An interrupted update counts only up to its last snapshot. Otherwise it would restart the time

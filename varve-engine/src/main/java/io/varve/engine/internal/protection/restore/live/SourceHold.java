@@ -24,9 +24,14 @@ public record SourceHold(Context context, PoolDirectory poolDir, String vm) {
 
   /// A source that cannot be held only gets a warning: it may be the last copy of the VM.
   public void take(ReplicaReader source, List<Restores.Disk> disks) throws IOException {
+    takeSnapshots(source, disks.stream().map(Restores.Disk::snapshot).toList());
+  }
+
+  /// See [#take].
+  public void takeSnapshots(ReplicaReader source, List<UUID> snapshots) throws IOException {
     String description = "%s on %s".formatted(vm, LocalHost.of(context.config().home()).name());
     try {
-      disks.forEach(disk -> source.hold(disk.snapshot(), id(), description));
+      snapshots.forEach(snapshot -> source.hold(snapshot, id(), description));
     } catch (VarveException e) {
       if (e.code() == ProblemCode.SNAPSHOT_NOT_FOUND) {
         throw e;

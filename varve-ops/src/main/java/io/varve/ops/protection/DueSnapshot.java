@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.model.VmView;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.DirectUpkeep;
+import io.varve.ops.health.UpkeepFailure;
+import io.varve.ops.hook.Failure;
+import io.varve.ops.policy.OptionalQuiescing;
+import io.varve.ops.sharing.SharedUpkeep;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+
+/// Runs the schedule of one VM as a step of its protection.
+final class DueSnapshot {
+  static final String NONE_DUE = "none is due";
+
+  private DueSnapshot() {}
+
+  /// Returns the text of the step.
+  ///
+  /// @param pool one of the VM's
+  static String take(OperationContext context, String name, String pool) {
+    List<UpkeepEvent> events = new ArrayList<>();
+    try (DirectUpkeep backups = new DirectUpkeep(context)) {
+      context
+          .internals()
+          .vmSchedules()
+          .runFor(
+              name,
+              OptionalQuiescing.excusing(context, events::add),
+              SharedUpkeep.snapshotHooks(context, context::warn),
+              backups.reportingTo(events::add));
+    }
+    List<Failure> failures =
+        events.stream()
+            .filter(event ->
+                event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL)
+            .map(event ->
+                new Failure(
+                    event.subject(),
+                    Objects.requireNonNullElse(event.cause(), FailureCause.UNKNOWN),
+                    event.text(),
+                    event.cure()))
+            .toList();
+    if (!events.isEmpty()) {
+      UpkeepFailure.replace(context, name, pool, failures);
+    }
+    if (!failures.isEmpty()) {
+      throw ProtectionPlan.failure(failures.getFirst().message(), failures.getFirst().cure());
+    }
+    if (context.internals().mirrors().settings(name).filter(each -> !each.direct()).isPresent()) {
+      // Excluding a disk, or including it again, makes no scheduled snapshot due.
+      VmView vm = context.internals().rollbacks().inspect(name);
+      VmSnapshotView newest = vm.snapshots().isEmpty() ? null : vm.snapshots().getLast();
+      if (newest != null && !(newest.excluded().isEmpty() && newest.detached().isEmpty())) {
+        return DiskRemoval.takeSnapshot(context, vm, "disks");
+      }
+    }
+    return events.isEmpty()
+        ? NONE_DUE
+        : events.stream()
+            .map(event -> asClause(event.text()))
+            .distinct()
+            .collect(Collectors.joining("; "));
+  }
+
+  private static String asClause(String sentence) {
+    return sentence
+        .replaceFirst("[.]$", "")
+        .replaceFirst("^It ", "it ")
+        .replaceFirst("^The ", "the ");
+  }
+}
