@@ -124,6 +124,8 @@ entry vhost-input 'damaged vhost-user rings and messages' campaign vhost 1000 Ri
 entry scrub-model 'checksums through random operations and killed jobs' campaign engine 100 ScrubModelTest
 entry replica-model 'random histories of a source and its replica' campaign engine 100 ReplicationModelTest VmReplicationModelTest
 entry mirrors '100 pulls among the changes of other tools, and kills' campaign tests 1 -Dvarve.pulls=100 MirrorModelIT
+entry direct '100 direct backups among the changes of other tools, and kills' campaign tests 1 -Dvarve.backups=100 DirectModelIT
+entry direct-nights 'the reference host through 30 nights of direct backups' ./varve test -Dvarve.direct=true -Dvarve.nights=30 -Dvarve.loss=WHOLE_HOST ReferenceHostIT
 entry life-model 'an hour of random replication, damage, restores and failbacks' campaign ops 60 VmLifeModelTest
 entry disaster 'a UEFI guest with a TPM that is replicated, lost and restored live' campaign tests 1 DisasterRecoveryIT
 entry lost-host 'a host with libvirt 11 and a UEFI guest that is restored on the older libvirt' campaign tests 1 LostHostGuestIT

@@ -180,23 +180,27 @@ fill_drive() {
   fallocate -l $((size * 8 / 10 - used)) /srv/images/other-data
 }
 
-# protect DAYS: the guide's set-up, with drive a connected in the end.
+# protect DAYS direct|mirrors: the guide's set-up, with drive a connected in the end.
 protect() {
   connect b /srv/backup
   add_repository b
   connect a /srv/backup
   add_repository a
   varve pool create main /srv/images/varve
-  varve pool create mirrors /srv/mirrors/varve
+  local how=(--direct --quiesce) pool=main
+  if [ "$2" = mirrors ]; then
+    varve pool create mirrors /srv/mirrors/varve
+    how=(--pool mirrors) pool=mirrors
+  fi
   for vm in template app db; do on_day "$1" varve vm adopt $vm --pool main; done
   for vm in clone1 clone2; do
     on_day "$1" varve vm clone template@adopted $vm
     bootable $vm
   done
   for vm in app db mail files gone clone1; do virsh -q start $vm; done
-  on_day "$1" varve vm protect --all --pool mirrors --keep 14d --dest-keep 30d \
+  on_day "$1" varve vm protect --all "${how[@]}" --keep 14d --dest-keep 30d \
     --to repo::a --to repo::b --away 14d
   on_day "$1" varve vm protect app,db
   on_day "$1" varve vm protect files --dest-keep 30d,12mo
-  on_day "$1" varve schedule set mirrors/files-vdb --keep 90d
+  [ $pool = main ] || on_day "$1" varve schedule set mirrors/files-vdb --keep 90d
 }

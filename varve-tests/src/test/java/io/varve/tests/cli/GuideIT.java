@@ -68,6 +68,11 @@ class GuideIT {
   }
 
   @Test
+  void nightlyBackupsWorkAsShown() throws IOException {
+    assertWork("n", List.of(Checkout.root().resolve("docs/guide/nightly.md")));
+  }
+
+  @Test
   void leavingTheDisksWorksAsShown() throws IOException {
     assertWork("l", List.of(Checkout.root().resolve("docs/guide/leave-disks.md")));
   }
@@ -96,10 +101,10 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first ten have hosts of their own, a cluster needs several, and Cockpit a browser.
+    // The first eleven have hosts of their own, a cluster needs several, and Cockpit a browser.
     Pattern elsewhere =
         Pattern.compile(
-            "/(protect|leave-disks|backups|drives|disaster-recovery|restore|drill|failback|replace|self-test|cockpit|cluster[\\w-]*)\\.md$");
+            "/(protect|nightly|leave-disks|backups|drives|disaster-recovery|restore|drill|failback|replace|self-test|cockpit|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }

@@ -91,6 +91,7 @@ final class JobAttempts {
         switch (scenario.setUp()) {
           case ADOPTED -> "'%s' --pool p".formatted(bed.domainAddress());
           case IN_PLACE -> "'%s' --pool p --leave-disks".formatted(bed.domainAddress());
+          case DIRECT -> "'%s' --direct".formatted(bed.domainAddress());
           case SERVED, EXTERNAL, TWO_HOSTS -> vm;
         };
     String to = bed.destination == null ? "" : " --to " + bed.destination;
@@ -118,6 +119,9 @@ final class JobAttempts {
   }
 
   private boolean has(String snapshot) {
+    if (scenario.setUp() == SetUp.DIRECT) {
+      return bed.prepare("backup list store -H").matches("(?s).*@%s\\b.*".formatted(snapshot));
+    }
     return bed.prepare("snapshot list -H " + bed.disk()).contains("\t" + snapshot + "\t");
   }
 
@@ -183,7 +187,7 @@ final class JobAttempts {
       steps.add(step);
       if (step.startsWith("--")) {
         line += " " + step;
-      } else if (isSameJob(step, line)) {
+      } else if (isSameJob(step, line) || cure.startsWith(": Use its backup")) {
         line = step + (line.contains(" --yes") && !step.contains(" --yes") ? " --yes" : "");
       } else if (type(step, transcript).code() != 0) {
         return new Outcome(Result.DEAD_END, transcript.toString());
@@ -197,6 +201,7 @@ final class JobAttempts {
   private boolean namesOtherSetUp(String cure) {
     return switch (scenario.setUp()) {
       case ADOPTED, IN_PLACE, SERVED -> false;
+      case DIRECT -> cure.contains("vm adopt") && !cure.contains("--to-original");
       case EXTERNAL -> cure.contains("virtual storage") || cure.contains("--leave-disks");
       case TWO_HOSTS -> cure.contains("witness");
     };

@@ -75,7 +75,7 @@ final class JobBed implements AutoCloseable {
     Path image = host.folder.resolve(vm + ".qcow2");
     QemuTools.require().img("convert", "-O", "qcow2", raw, image.toString()).ok();
     SetUp setUp = scenario.setUp();
-    boolean plain = setUp == SetUp.ADOPTED || setUp == SetUp.IN_PLACE;
+    boolean plain = setUp == SetUp.ADOPTED || setUp == SetUp.IN_PLACE || setUp == SetUp.DIRECT;
     if (setUp == SetUp.EXTERNAL) {
       prepare(
           "pool create san %s --kind external"
@@ -183,6 +183,9 @@ final class JobBed implements AutoCloseable {
 
   /// Sends the VM's snapshots to its destination, while it is off if that is needed.
   void send() throws IOException {
+    if (scenario.setUp() == SetUp.DIRECT) {
+      return;
+    }
     if (scenario.setUp() == SetUp.EXTERNAL || scenario.setUp() == SetUp.TWO_HOSTS) {
       enter(vm, State.OFF);
     }

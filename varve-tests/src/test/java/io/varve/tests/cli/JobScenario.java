@@ -2,6 +2,7 @@
 package io.varve.tests.cli;
 
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -9,10 +10,11 @@ import java.util.stream.Stream;
 record JobScenario(SetUp setUp, State state, Destination destination, List<Job> jobs) {
   enum SetUp {
     ADOPTED("Adopted"),
-    IN_PLACE("Left in place"),
+    IN_PLACE("Mirrors"),
     SERVED("Served"),
     EXTERNAL("External storage"),
-    TWO_HOSTS("Two hosts, no witness");
+    TWO_HOSTS("Two hosts, no witness"),
+    DIRECT("Direct backups");
 
     final String title;
 
@@ -61,7 +63,7 @@ record JobScenario(SetUp setUp, State state, Destination destination, List<Job> 
   /// @param complete also run every job in every state of every set-up
   static List<JobScenario> all(boolean complete) {
     List<JobScenario> all = new ArrayList<>();
-    for (SetUp setUp : SetUp.values()) {
+    for (SetUp setUp : EnumSet.complementOf(EnumSet.of(SetUp.DIRECT))) {
       for (Destination destination : Destination.values()) {
         int states = State.values().length;
         State state = State.values()[(setUp.ordinal() + destination.ordinal()) % states];
@@ -72,6 +74,23 @@ record JobScenario(SetUp setUp, State state, Destination destination, List<Job> 
                 .toList();
         all.add(new JobScenario(setUp, state, destination, jobs));
       }
+    }
+    // Direct backups have only two kinds of destination, so each state gets a VM.
+    for (State state : State.values()) {
+      int states = State.values().length;
+      List<Job> jobs =
+          Stream.of(Job.values())
+              .filter(job ->
+                  complete
+                      || job.compareTo(Job.SNAPSHOT) <= 0
+                      || job.ordinal() % states == state.ordinal())
+              .toList();
+      all.add(
+          new JobScenario(
+              SetUp.DIRECT,
+              state,
+              state == State.OFF ? Destination.BUCKET : Destination.DIRECTORY,
+              jobs));
     }
     return all;
   }

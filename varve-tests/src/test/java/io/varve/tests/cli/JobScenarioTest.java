@@ -36,6 +36,9 @@ class JobScenarioTest {
 
     assertThat(missing)
         .containsExactlyInAnyOrder(
+            List.of(SetUp.DIRECT, Destination.NONE),
+            List.of(SetUp.DIRECT, Destination.POOL),
+            List.of(SetUp.DIRECT, Destination.BACKUP_HOST),
             List.of(Destination.NONE, Job.RESTORE_BESIDE),
             List.of(Destination.NONE, Job.RESTORE_IN_PLACE));
   }

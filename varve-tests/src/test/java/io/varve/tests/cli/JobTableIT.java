@@ -70,7 +70,12 @@ class JobTableIT {
   @MethodSource("scenarios")
   void eachJobEndsWell(JobScenario scenario) throws Exception {
     Map<Job, Outcome> outcomes = new LinkedHashMap<>();
-    String vm = "web%d%d".formatted(scenario.setUp().ordinal(), scenario.destination().ordinal());
+    String vm =
+        "web%d%d%d"
+            .formatted(
+                scenario.setUp().ordinal(),
+                scenario.destination().ordinal(),
+                scenario.state().ordinal());
     try (JobBed bed = new JobBed(scenario, vm, daemon, sshd, s3)) {
       JobAttempts attempts = new JobAttempts(scenario, bed);
       for (Job job : scenario.jobs()) {
@@ -96,7 +101,8 @@ class JobTableIT {
     State state = scenario.state();
     return switch (cell) {
       case "yes" -> Result.WORKS;
-      case "`--to-original`, if not running" -> Result.AFTER_ADVICE;
+      case "`--to-original`, if not running", "`vm restore --as`", "`backup delete`" ->
+          Result.AFTER_ADVICE;
       case "no" -> Result.UNSUPPORTED;
       case "if off", "off, or `--restart`" ->
           state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;

@@ -75,10 +75,13 @@ class MirrorFaultsIT {
     bed.virsh(
         "start web --paused; checkpoint-create-as web theirs --diskspec vda --diskspec"
             + " vdb,checkpoint=no");
-    assertThat(bed.protect("web", "--bitmaps")).contains("internal snapshot", "vdb is not qcow2");
+    assertThat(bed.protect("web", "--bitmaps")).contains("tainted");
     bed.write("web");
     assertThat(bed.pull("web", "a")).isEmpty();
+    bed.io("web", "write -P 3 0 4M");
+    bed.pull("web", "full");
     bed.virsh("blockresize web vda 1028; blockresize web vda 8192");
+    bed.virsh("blockresize web vdb 1028; blockresize web vdb 4100");
     assertThat(bed.pull("web", "b")).isEmpty();
     bed.virsh("destroy web");
     // No bitmap records a change of the backing file.
@@ -92,11 +95,7 @@ class MirrorFaultsIT {
     bed.ok("vm protect web --bitmaps");
     bed.pull("web", "d");
     bed.virsh("destroy web");
-    List<byte[]> before = bed.contents("web");
-    assertThat(bitmaps()).contains("varve-");
-    bed.ok("vm protect web --off");
     assertThat(bitmaps()).contains("theirs").doesNotContain("varve-");
-    MirrorBed.assertEqual(bed.contents("web"), before);
     QemuTools.require().img("check", bed.files("web").getFirst().toString()).ok();
     Path job =
         Files.writeString(
@@ -117,7 +116,7 @@ class MirrorFaultsIT {
     for (Path folder : folders) {
       ToolRun.of(List.of("cp", "-a", folder.toString(), folder + ".earlier")).ok();
     }
-    // The bitmap has its former name again after two pulls.
+    // The first bitmap is removed at the second pull after it.
     bed.pull("web", "a");
     bed.pull("web", "b");
     for (Path folder : folders) {
@@ -204,20 +203,21 @@ class MirrorFaultsIT {
     bed.virsh("start web --paused; snapshot-create-as web theirs");
     bed.protect("web", "--bitmaps");
     bed.write("web");
-    assertThat(bed.pull("web", "a")).contains("internal snapshots");
+    assertThat(bed.pull("web", "a")).isEmpty();
     bed.virsh("snapshot-revert web theirs");
-    bed.pull("web", "b");
+    assertThat(bed.pull("web", "b")).contains("reverted");
   }
 
   @Test
-  void readsAnOldImageWithoutABitmap() throws IOException {
+  void tracksTheChangesOfAnOldImage() throws IOException {
     bed.define(
         VirtInstall.BIOS,
         "web",
         MirrorBed.disk(bed.image("web.qcow2", "-f qcow2 -o compat=0.10 %s 8M"), "vda"));
     bed.virsh("start web --paused");
     bed.protect("web", "--bitmaps");
-    assertThat(bed.pull("web", "a")).contains("refused the bitmap");
+    bed.write("web");
+    assertThat(bed.pull("web", "a")).isEmpty();
   }
 
   @Test
@@ -313,12 +313,18 @@ class MirrorFaultsIT {
   }
 
   @Test
-  void removesBitmapsFromAVmThatIsOff() throws Exception {
+  void removesTheStoredBitmapsOfEarlierReleasesFromAVmThatIsOff() throws Exception {
     Path plain = bed.image("web.qcow2", "-f qcow2 %s 8M");
     bed.define(VirtInstall.BIOS, "web", MirrorBed.disk(plain, "vda") + bed.encryptedDisk("vdb"));
     bed.virsh("start web --paused");
     bed.protect("web", "--bitmaps --plain-mirror");
-    bed.virsh("destroy web");
+    String bitmap =
+        "varve-%s-0"
+            .formatted(
+                bed.host.cli.ok("vm", "show", "web", "--json").json().findValue("id").asString());
+    bed.virsh(
+        "checkpoint-create-as web %s; checkpoint-delete web %<s --metadata; destroy web"
+            .formatted(bitmap));
     assertThat(bitmaps()).contains("varve-");
     bed.ok("upkeep");
     assertThat(bitmaps()).doesNotContain("varve-");

@@ -283,10 +283,8 @@ class MirrorModelIT {
     bed.write("web");
     bed.pull("web", "reverted" + pull);
     bed.virsh("destroy web");
-    // QEMU refuses the revert of an image that has a bitmap.
-    bed.ok("vm protect web --no-bitmaps");
+
     QemuTools.require().snapshot(top, "-a", "inside");
-    bed.ok("vm protect web --bitmaps");
     QemuTools.require().snapshot(top, "-d", "inside");
     bed.virsh("start web --paused");
   }

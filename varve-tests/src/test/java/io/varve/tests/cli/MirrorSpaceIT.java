@@ -101,7 +101,7 @@ class MirrorSpaceIT {
   }
 
   /// Puts the domains' own directories into memory, so that scratch files cannot go there.
-  private static ScratchFileSystem withoutSystemDrive() throws IOException {
+  static ScratchFileSystem withoutSystemDrive(LibvirtDaemon daemon) throws IOException {
     Path lib = daemon.images().resolveSibling("libvirt/qemu/lib");
     ToolRun.of(List.of("mount", "-t", "tmpfs", "tmpfs", lib.toString())).ok();
     return new ScratchFileSystem(lib);
@@ -117,7 +117,7 @@ class MirrorSpaceIT {
   @Test
   void aFullGuestDriveEndsThePullAndNotTheGuestsWrites() throws IOException {
     try (ScratchFileSystem drive = ScratchFileSystem.xfs(bed.host.folder);
-        ScratchFileSystem _ = withoutSystemDrive();
+        ScratchFileSystem _ = withoutSystemDrive(daemon);
         Closeable _ = () -> daemon.virsh("destroy web; destroy new")) {
       startOnXfs("web");
       startOnXfs("new");

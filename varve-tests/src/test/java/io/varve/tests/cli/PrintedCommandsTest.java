@@ -84,6 +84,7 @@ class PrintedCommandsTest {
           .forEach(field -> named.add("--" + field));
     }
 
+    named.removeAll(protect.negatedOptionsMap().keySet());
     assertThat(named).contains("--keep", "--leave-disks").isSubsetOf(protect.optionsMap().keySet());
   }
 

@@ -50,12 +50,20 @@ final class ReferenceHost implements Closeable {
   }
 
   /// Installs and protects the VMs eight days ago, and deletes `gone` a day later.
-  void setUp() throws IOException {
+  ///
+  /// @param direct the disks in place get direct backups instead of mirrors
+  /// @param nights the number of earlier nights, in which the drives take weekly turns
+  void setUp(boolean direct, int nights) throws IOException {
     install();
     sh("for each in images mirrors a b; do drive $each 256M; done");
     sh("connect images /srv/images; connect mirrors /srv/mirrors");
     sh("install_vms %s; fill_drive".formatted(blockDevice.path()));
-    sh("protect -8");
+    sh("protect %d %s".formatted(-8 - nights, direct ? "direct" : "mirrors"));
+    for (int left = nights - 1; left >= 0; left--) {
+      sh(
+          "connect %s /srv/backup; work %d; on_day %d varve upkeep; on_day %<d varve status"
+              .formatted(left / 7 % 2 == 0 ? "a" : "b", 5 + left, -8 - left));
+    }
     sh("virsh 'destroy gone; undefine gone'; rm $images/gone.qcow2");
     sh("on_day -7 varve vm delete gone --yes");
   }

@@ -29,7 +29,8 @@ import tools.jackson.databind.json.JsonMapper;
 /// night's. The guests have written since.
 ///
 /// A run has one loss, which `-Dvarve.variation` selects; the release tier has all. With
-/// `-Dvarve.loss=NAME` it has that one.
+/// `-Dvarve.loss=NAME` it has that one. The variation also selects direct backups or mirrors,
+/// unless `-Dvarve.direct` does. `-Dvarve.nights=30` adds earlier nights.
 @Tag("libvirt")
 @Tag("essential")
 class ReferenceHostIT {
@@ -54,6 +55,9 @@ class ReferenceHostIT {
 
   @TempDir Path folder;
   private ReferenceHost host;
+  private final boolean direct =
+      Boolean.parseBoolean(
+          System.getProperty("varve.direct", String.valueOf(Effort.variation() % 3 != 0)));
 
   /// A run takes minutes, so it reports all differences.
   private final AutoCloseableSoftAssertions softly = new AutoCloseableSoftAssertions();
@@ -74,7 +78,7 @@ class ReferenceHostIT {
     try (ReferenceHost started = new ReferenceHost(folder);
         softly) {
       host = started;
-      host.setUp();
+      host.setUp(direct, Integer.getInteger("varve.nights", 0));
       Recovery recovery = suffer(loss);
       List<Backup> history = host.backups();
 
@@ -129,8 +133,10 @@ class ReferenceHostIT {
             connect images /srv/images; connect mirrors /srv/mirrors
             connect b /srv/backup; add_repository b
             varve pool rescan /srv/images/varve
-            varve pool rescan /srv/mirrors/varve
             """);
+        if (!direct) {
+          host.sh("varve pool rescan /srv/mirrors/varve");
+        }
         yield new Recovery("b", "--take-over", now);
       }
       case IMAGES_DRIVE -> {

@@ -78,7 +78,7 @@ class ReleasedDomainsIT {
       StoredDomains stored = StoredDomains.unpack(archive, folder(libvirt), libvirt);
       try (Host host =
           new Host(stored.folder(), Archives.clock(stored.made().plus(Duration.ofDays(1))))) {
-        mirrorReplacesItsBitmapAndContinues(host, libvirt);
+        mirrorRemovesItsStoredBitmapAndContinues(host, libvirt);
         cloneKeepsItsSeed(host, libvirt, stored);
         saveRecordFollowsASnapshot(host);
         ruleCoversNewDomainsAndKeepsItsExceptions(host, libvirt);
@@ -92,10 +92,9 @@ class ReleasedDomainsIT {
 
   /// A bitmap is valid only within one QEMU process, so the first pull reads everything. Its reason
   /// shows that the stored token was understood.
-  private static void mirrorReplacesItsBitmapAndContinues(Host host, LibvirtDaemon libvirt)
+  private static void mirrorRemovesItsStoredBitmapAndContinues(Host host, LibvirtDaemon libvirt)
       throws IOException {
-    List<String> stored = bitmaps(host);
-    assertThat(stored).hasSize(1);
+    assertThat(bitmaps(host)).hasSize(1);
     libvirt.virsh("start", "mail", "--paused").ok();
     assertThat(pull(host, "second")).contains("read in full", "restarted");
     StoredDomains.writeAsGuest(libvirt, 0, 43);
@@ -108,8 +107,7 @@ class ReleasedDomainsIT {
     assertBlocks(host, "second", StoredDomains.MIRRORED, StoredDomains.DIRTY);
     assertBlocks(host, "third", 43, StoredDomains.DIRTY);
     assertBlocks(host, "fourth", 43, StoredDomains.DIRTY, 44);
-    // Two names alternate, so after three pulls the image has only the other one.
-    assertThat(bitmaps(host)).hasSize(1).doesNotContainAnyElementsOf(stored);
+    assertThat(bitmaps(host)).isEmpty();
   }
 
   private static String pull(Host host, String snapshot) {

@@ -1,0 +1,436 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.api.system.AttentionItem;
+import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.QemuTools;
+import io.varve.testkit.Restic;
+import io.varve.testkit.ScratchFileSystem;
+import io.varve.testkit.Shards;
+import io.varve.testkit.VirtInstall;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/// What direct backups read, store and report.
+@Tag("libvirt")
+@Shards(2)
+class DirectBackupIT {
+  private static final int MIB = DirectBed.MIB;
+
+  private static LibvirtDaemon daemon;
+  private DirectBed bed;
+  private MirrorBed vms;
+
+  @BeforeAll
+  static void startDaemon() throws IOException {
+    daemon = LibvirtDaemon.startWithoutHook();
+  }
+
+  @AfterAll
+  static void stopDaemon() throws IOException {
+    if (daemon != null) {
+      daemon.close();
+    }
+  }
+
+  @BeforeEach
+  void createHost() throws IOException {
+    bed = new DirectBed(daemon);
+    vms = bed.vms;
+  }
+
+  @AfterEach
+  void removeDomains() throws IOException {
+    bed.close();
+  }
+
+  @Test
+  void aNightReadsTheChangesOnceForAllRepositories() throws IOException {
+    bed.addRepository("nas");
+    bed.startWithData("web", "web.raw", 32);
+    long pool = bed.allocated("pool");
+    assertThat(bed.protect("web", "--to repo::nas")).contains("tainted");
+    assertThat(bed.allocated("pool") - pool).isLessThan(2L * MIB);
+
+    vms.write("web");
+    long before = bed.bytesRead("web");
+    assertThat(bed.night()).doesNotContain("read in full");
+    assertThat(bed.bytesRead("web") - before).isBetween(MIB / 4L, 3L * MIB);
+    bed.assertNewestIsCurrent("usb", "web");
+    bed.assertNewestIsCurrent("nas", "web");
+    bed.restic("nas").run("check").ok();
+    assertThat(vms.problems()).isEmpty();
+
+    vms.ok("vm protect web --no-bitmaps");
+    assertThat(vms.virsh("qemu-monitor-command web query-named-block-nodes"))
+        .doesNotContain("varve-");
+    vms.ok("vm protect web --keep 8d");
+    before = bed.bytesRead("web");
+    bed.night();
+    assertThat(bed.bytesRead("web") - before).isBetween(32L * MIB, 36L * MIB);
+  }
+
+  @Test
+  void theRuleNeedsNoPoolAndContinuesPastAVmThatFails() throws IOException {
+    Cli cli = new Cli(bed.host.folder.resolve("new-home"));
+    vms.define("web");
+    vms.define("lost");
+    Files.delete(vms.files("lost").getFirst());
+    cli.ok(
+        "repo",
+        "add",
+        "usb",
+        bed.host.folder + "/usb",
+        "--password-file",
+        bed.host.secret(Restic.PASSWORD).toString());
+    String rule =
+        "vm protect --all --direct --keep 7d --quiesce --to repo::usb --libvirt " + daemon.uri();
+    cli.run((rule + " --dry-run").split(" "));
+    assertThat(cli.ok("pool", "list", "-H").out()).isEmpty();
+
+    assertThat(cli.run(rule.split(" ")).code()).isEqualTo(1);
+    assertThat(cli.ok("pool", "list", "-H").out()).startsWith("records");
+    bed.assertNewestIsCurrent("usb", "web");
+    assertThat(bed.names("usb", "lost")).isEmpty();
+    Cli.Result status = cli.run("status");
+    assertThat(status.code()).isNotZero();
+    assertThat(status.out()).contains("lost").doesNotContain("--leave-disks");
+    cli.ok((rule + " --except lost").split(" "));
+    cli.ok("status");
+  }
+
+  @Test
+  void theRuleDoesNotRequireAnAgentOfAnAdoptedVm() throws IOException {
+    bed.host.vm("web");
+    vms.virsh("start web");
+    vms.ok(
+        "vm protect --all --direct --pool p --keep 7d --quiesce --to repo::usb --libvirt "
+            + daemon.uri());
+    assertThat(bed.night()).contains("no guest agent");
+    assertThat(bed.names("usb", "web")).hasSize(2);
+    assertThat(vms.problems()).isEmpty();
+
+    vms.ok("vm protect web --quiesce");
+    bed.host.passHours(24);
+    assertThat(vms.fails("upkeep")).contains("not quiesced");
+  }
+
+  @Test
+  void theTrackingLeavesNothingInTheImageAndAllowsInternalSnapshots() throws IOException {
+    Path image = vms.image("web.qcow2", "-f qcow2 %s 8M");
+    vms.define(VirtInstall.BIOS, "web", MirrorBed.disk(image, "vda"));
+    vms.io("web", "write -P 9 0 8M");
+    vms.virsh("start web --paused; snapshot-create-as web theirs");
+    bed.protect("web", "");
+    vms.write("web");
+    assertThat(bed.backUp("web", "a")).doesNotContain("read in full");
+
+    vms.virsh("snapshot-revert web theirs");
+    assertThat(bed.backUp("web", "b")).contains("read in full", "reverted");
+    vms.virsh("destroy web --graceful");
+    assertThat(QemuTools.require().img("info", image.toString()).ok().out())
+        .doesNotContain("bitmaps");
+    QemuTools.require().check(image).assertClean();
+  }
+
+  @Test
+  void aWriteThatBypassesQemuIsFoundAndNamesTheBackupsInDoubt() throws IOException {
+    Path image = bed.startWithData("web", "web.raw", 8);
+    bed.protect("web", "");
+    String first = bed.names("usb", "web").getFirst();
+    // The reads after the first check chunks 1, 2 and so on.
+    try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
+      file.seek(2 * MIB / 4);
+      file.write(new byte[4096]);
+    }
+    vms.ok("vm snapshot web@doubtful");
+    assertThat(vms.problems()).isEmpty();
+
+    assertThat(vms.ok("vm snapshot web@whole")).contains("read in full");
+    bed.assertNewestIsCurrent("usb", "web");
+    AttentionItem finding = vms.problems().getFirst();
+    assertThat(finding.toString()).contains("@doubtful").doesNotContain("@whole", first);
+    bed.night();
+    assertThat(vms.problems()).hasSize(1);
+    bed.host.follow(vms.problems().getFirst().fix());
+    assertThat(vms.problems()).isEmpty();
+  }
+
+  @Test
+  void damagedOrOutdatedChunkIdsCostOneFullRead() throws IOException {
+    bed.startWithData("web", "web.raw", 8);
+    bed.protect("web", "");
+    Path ids = Path.of(FindingBed.shell("ls %s/chunk-ids/*".formatted(bed.host.home)).strip());
+    assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(ids)))
+        .isEqualTo("rw-------");
+    byte[] old = Files.readAllBytes(ids);
+    bed.backUp("web", "a");
+    bed.backUp("web", "b");
+    Files.write(ids, old);
+    assertThat(bed.backUp("web", "c")).contains("read in full", "bitmap");
+
+    byte[] damaged = Files.readAllBytes(ids);
+    damaged[damaged.length - 10] ^= 1;
+    Files.write(ids, damaged);
+    assertThat(bed.backUp("web", "d")).contains("read in full", "checksum");
+    assertThat(bed.backUp("web", "e")).doesNotContain("read in full");
+  }
+
+  @Test
+  void aRawDiskThatShrinksAndGrowsAgainLosesItsEnd() throws IOException {
+    bed.startWithData("web", "web.raw", 8);
+    bed.protect("web", "");
+    vms.virsh("blockresize web vda 2100; blockresize web vda 8192");
+    vms.io("web", "write -P 1 7M 64k");
+    bed.backUp("web", "a");
+    assertThat(vms.problems()).isEmpty();
+  }
+
+  @Test
+  void aDriveThatReturnsGetsTheChunksThatItLacks() throws IOException {
+    bed.addRepository("second");
+    bed.startWithData("web", "web.raw", 16);
+    bed.protect("web", "--to repo::second --away 14d");
+    bed.host.hide(bed.host.folder.resolve("second"));
+    for (int night = 0; night < 2; night++) {
+      vms.write("web");
+      bed.night();
+    }
+    bed.host.unhide();
+    long before = bed.bytesRead("web");
+    vms.ok("upkeep");
+    assertThat(bed.bytesRead("web") - before).isLessThan(4L * MIB);
+    bed.assertNewestIsCurrent("second", "web");
+    assertThat(vms.problems()).isEmpty();
+
+    bed.host.hide(bed.host.folder.resolve("second"));
+    bed.host.hide(bed.host.folder.resolve("usb"));
+    bed.host.passHours(24);
+    assertThat(vms.fails("upkeep")).contains("none of its repositories is connected");
+    assertThat(vms.problems()).isNotEmpty();
+    bed.host.unhide();
+    vms.write("web");
+    vms.ok("upkeep");
+    bed.assertNewestIsCurrent("usb", "web");
+    assertThat(vms.problems()).isEmpty();
+  }
+
+  @Test
+  void theRuleAllowsAnAbsenceOfADriveThatIsAwayAlready() throws IOException {
+    vms.define("db");
+    vms.define("web");
+    String rule =
+        "vm protect --all --direct --pool p --keep 7d --libvirt %s --to repo::usb"
+            .formatted(daemon.uri());
+    vms.ok(rule);
+    bed.host.hide(bed.host.folder.resolve("usb"));
+    bed.addRepository("second");
+    vms.ok(rule + " --to repo::second --away 14d");
+    bed.assertNewestIsCurrent("second", "db");
+  }
+
+  @Test
+  void backupsExpireWithTheRetention() throws IOException {
+    vms.define("web");
+    vms.ok(
+        "vm protect %s --direct --pool p --keep 2d --to repo::usb".formatted(vms.address("web")));
+    for (int night = 0; night < 3; night++) {
+      vms.write("web");
+      bed.night();
+    }
+    assertThat(bed.names("usb", "web")).hasSize(2);
+    bed.assertNewestIsCurrent("usb", "web");
+  }
+
+  @Test
+  void atTheScratchLimitTheGuestWritesAndTheBackupContinues() throws IOException {
+    try (ScratchFileSystem drive = ScratchFileSystem.xfs(bed.host.folder);
+        ScratchFileSystem _ = MirrorSpaceIT.withoutSystemDrive(daemon);
+        Closeable _ = () -> daemon.virsh("destroy web")) {
+      bed.startWithData("web", "xfs/web.raw", 40);
+      bed.protect("web", "");
+      Path data = bed.host.folder.resolve("data");
+      FindingBed.shell("head -c 40M /dev/urandom >" + data);
+      LibvirtDaemon.give(data);
+      vms.io("web", "write -s %s 0 40M".formatted(data));
+      long stored = bed.allocated("usb");
+      long read = bed.bytesRead("web");
+      Path rest = drive.root().resolve("rest");
+      Closeable fill =
+          () -> {
+            long bytes = drive.root().toFile().getUsableSpace() - MIB;
+            FindingBed.shell("fallocate --length %d %s".formatted(bytes, rest));
+            vms.io("web", "write -P 8 0 8M");
+            vms.awaitWatchdog("web");
+            Files.delete(rest);
+          };
+      assertThat(bed.backUp("web", "a", "read", DirectBed.atCall(30, fill)))
+          .contains("later instant");
+      bed.assertNewestIsCurrent("usb", "web");
+      assertThat(bed.allocated("usb") - stored).isLessThan(42L * MIB);
+      assertThat(bed.bytesRead("web") - read).isLessThan(70L * MIB);
+    }
+  }
+
+  @Test
+  void aKilledFirstBackupKeepsItsIndexedPacks() throws IOException {
+    Path image = bed.startWithData("web", "web.raw", 1);
+    bed.protect("web", "");
+    vms.virsh("destroy web");
+    FindingBed.shell("head -c 360M /dev/urandom >" + image);
+    vms.virsh("start web --paused");
+    bed.killBackup("web", "read", 350);
+    assertThat(bed.names("usb", "web")).hasSize(1);
+    long stored = bed.allocated("usb");
+    vms.ok("vm snapshot web@whole");
+    assertThat(bed.allocated("usb") - stored).isLessThan(120L * MIB);
+    vms.ok("backup check usb --read-data");
+  }
+
+  @Test
+  void theHostsShutdownEndsTheRead() throws Exception {
+    bed.startWithData("web", "web.raw", 64);
+    bed.protect("web", "--no-bitmaps");
+    vms.ok("pool set p --read-rate 1M");
+    Path bin = Files.createDirectory(bed.host.folder.resolve("bin"));
+    Files.writeString(
+        bin.resolve("systemctl"),
+        "#!/bin/sh\nvirsh -c '%s' backup-dumpxml web >/dev/null && echo stopping\n"
+            .formatted(daemon.uri()));
+    assertThat(bin.resolve("systemctl").toFile().setExecutable(true)).isTrue();
+    PackagedProgram.Ran ran =
+        new PackagedProgram(bed.host.folder)
+            .bash("PATH=%s:$PATH varve vm snapshot web@late".formatted(bin));
+    assertThat(ran.err()).contains("shutting down");
+    assertThat(ran.code()).isNotZero();
+    vms.virsh("managedsave web");
+    assertThat(bed.names("usb", "web")).doesNotContain("late");
+  }
+
+  @Test
+  void aNetworkDiskThatAnotherHostWritesIsNotPublished() throws IOException {
+    Path volume = vms.image("volume.raw", "-f raw %s 4M");
+    FindingBed.shell("head -c 4M /dev/urandom >" + volume);
+    vms.define(VirtInstall.BIOS, "web", vms.networkDisk(volume, "vda"));
+    bed.protect("web", "");
+    AtomicInteger value = new AtomicInteger();
+    Closeable write =
+        () ->
+            FindingBed.shell(
+                "qemu-io -f raw -c 'write -P %d 0 4k' 'nbd+unix:///?socket=%s/nbd-vda'"
+                    .formatted(value.incrementAndGet(), bed.host.folder));
+    assertThatThrownBy(() -> bed.backUp("web", "torn", "read", write))
+        .hasMessageContaining("changed while");
+    assertThat(bed.names("usb", "web")).doesNotContain("torn");
+
+    write.close();
+    vms.ok("vm snapshot web@off");
+    MirrorBed.assertEqual(bed.restored("usb", "web", "off"), List.of(Files.readAllBytes(volume)));
+    vms.virsh("start web --paused");
+    vms.ok("vm snapshot web@on");
+    MirrorBed.assertEqual(bed.restored("usb", "web", "on"), List.of(Files.readAllBytes(volume)));
+  }
+
+  @Test
+  void mirrorsAreFreedOnlyWithConsentAndWhenNothingNeedsThem() throws IOException {
+    bed.startWithData("web", "web.raw", 16);
+    vms.protect("web", "--to repo::usb");
+    vms.write("web");
+    vms.ok("vm snapshot web@local");
+    List<byte[]> local = vms.contents("web");
+    vms.ok("snapshot hold p/web@local");
+    String held = vms.ok("vm protect web --direct --yes");
+    assertThat(held).contains("keep their data", "is held");
+    vms.assertStored("p/web", "local", local);
+
+    vms.follow(held.replaceAll("\\. Then run.*", ""), "is held");
+    assertThat(vms.ok("vm protect web --direct")).contains("@local", "--yes");
+    vms.assertStored("p/web", "local", local);
+
+    vms.write("web");
+    assertThat(vms.ok("vm protect web --direct --yes")).contains("freed its mirrors");
+    assertThat(bed.allocated("pool")).isLessThan(2L * MIB);
+    assertThat(bed.names("usb", "web")).hasSizeGreaterThan(1);
+    bed.assertNewestIsCurrent("usb", "web");
+    assertThat(vms.problems()).isEmpty();
+
+    vms.ok("vm protect web --no-direct");
+    vms.pull("web", "mirrored");
+    vms.ok("upkeep");
+    assertThat(vms.problems()).isEmpty();
+  }
+
+  @Test
+  void mirrorsStayIfOnlyTheyKeepASnapshotOrItsIntactData() throws IOException {
+    Path image = bed.startWithData("web", "web.raw", 4);
+    vms.virsh("destroy web");
+    vms.protect("web", "--to repo::usb");
+    String first = bed.names("usb", "web").getFirst();
+    List<byte[]> old = vms.contents("web");
+    FindingBed.shell(
+        "pack=$(ls -S %s/usb/data/*/* | head -1); chmod u+w $pack; printf damage | dd of=$pack bs=1M seek=1 conv=notrunc"
+            .formatted(bed.host.folder));
+    FindingBed.shell("head -c 4M /dev/urandom >" + image);
+    bed.host.passHours(24);
+    assertThat(vms.fails("vm protect web --direct")).contains("its mirrors stay");
+    assertThat(vms.ok("vm protect web --direct")).contains("only they keep @" + first);
+    vms.assertStored("p/web", first, old);
+
+    vms.define("db");
+    vms.protect("db", "--to repo::usb");
+    vms.ok("vm snapshot db@golden");
+    vms.ok("backup create vm:db usb --no-snapshot");
+    assertThat(vms.ok("vm protect db --direct")).contains("only they keep @golden");
+  }
+
+  @Test
+  void noCommandReadsTheAbsentDataAsZeros() throws IOException {
+    vms.define("web");
+    bed.protect("web", "");
+    Path file = bed.host.folder.resolve("out.raw");
+    for (String command :
+        List.of(
+            "disk read p/web 0 512",
+            "disk export p/web " + file,
+            "snapshot create p/web@x",
+            "disk path p/web",
+            "where p/web 0",
+            "replica send vm:web other",
+            "vm clone web twin",
+            "vm define web")) {
+      assertThat(vms.fails(command)).as(command).containsIgnoringCase("direct");
+    }
+    assertThat(file).doesNotExist();
+    assertThat(vms.ok("disk list -H")).doesNotContain("other/", "twin");
+  }
+
+  @Test
+  void anAdoptedVmContinuesItsBackups() throws IOException {
+    vms.define("web");
+    bed.protect("web", "");
+    vms.write("web");
+    List<byte[]> expected = vms.contents("web");
+    vms.ok("vm adopt %s --pool p".formatted(vms.address("web")));
+    MirrorBed.assertEqual(vms.contents("web"), expected);
+    vms.write("web");
+    bed.night();
+    assertThat(bed.names("usb", "web")).hasSizeGreaterThan(1);
+    bed.assertNewestIsCurrent("usb", "web");
+    assertThat(vms.problems()).isEmpty();
+  }
+}
