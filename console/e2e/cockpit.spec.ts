@@ -249,7 +249,7 @@ test("saves and removes the rule for all VMs", async () => {
   await dialog.getByLabel("Read only the changes").check();
   await showPlan("Protects 1 VM now");
   await expect(plan()).toContainText(/keeps 30 daily/i);
-  await expect(plan()).toContainText(/with a bitmap/i);
+  await expect(plan()).toContainText(/as tainted/);
   await expectAccessible();
   await submit();
   expect(await site.varve("schedule", "list")).toContain("VM mail");
@@ -259,7 +259,7 @@ test("saves and removes the rule for all VMs", async () => {
   await dialog.getByText("More settings").click();
   await dialog.getByLabel("Read only the changes").selectOption("No");
   await showPlan("leave in place");
-  await expect(plan()).not.toContainText("a bitmap");
+  await expect(plan()).not.toContainText("as tainted");
   await button(dialog, "Cancel").click();
 
   await open("/");

@@ -74,12 +74,13 @@ async function backUpNow(page: Page) {
   await expect(region(page, "Backups: results")).toContainText("2 done");
 }
 
-test("one dialog with five fields backs up the host", async ({ page, context }) => {
+test("one dialog with five fields mirrors the host", async ({ page, context }) => {
   await page.goto(await site.start("console", "--home", site.home));
   origin = new URL(page.url()).origin;
   cookies = await context.cookies();
   await expectPresentable(page);
   await region(page, "Get started").getByRole("button").first().click();
+  await page.getByLabel("Back up to", { exact: true }).selectOption("new mirrors");
   const fields = dialog(page).locator("input:visible, select:visible");
   await expect(fields).toHaveCount(5);
   await page.getByLabel("Directory").fill(drive);
@@ -181,6 +182,7 @@ test("an edit adds a removable drive, which may be away", async ({ page }) => {
   await page.getByLabel("Directory").fill(usb);
   for (const label of [/^Password/, /^Repeat/])
     await page.getByLabel(label).fill("correct-horse-battery");
+  await page.getByLabel("I have stored the password").check();
   await plan(page, "except scr* to pool backup, then repository usb, at 03:00");
   await expectPresentable(page);
 

@@ -37,8 +37,14 @@ const RETENTIONS = ["7d", "7d,4w", "7d,4w,12m"].map((value) => ({
   label: retention(value),
 }));
 
+const OPTIONAL_AGENT = { description: "Applies to the guests that run the QEMU guest agent." };
+
 /** The settings that most hosts leave alone, and their fields. */
-function useRareSettings(stored: Settings, keep: string, added: Pick<Settings, "to" | "away">) {
+function useRareSettings(
+  stored: Settings,
+  keep: string,
+  added: Pick<Settings, "to" | "away" | "direct">,
+) {
   const [except, exceptInput] = useText(stored.except.join(" "));
   const [checked, setChecked] = useState<string[]>();
   const kept = stored.to.filter((each) => checked?.includes(each) ?? true);
@@ -53,8 +59,9 @@ function useRareSettings(stored: Settings, keep: string, added: Pick<Settings, "
     options: [{ value: "", label: "Never" }, ...INTERVALS],
   });
   const [pattern, patternField] = usePattern(stored.pattern);
-  const [quiesce, quiesceInput] = useFlag(stored.quiesce);
-  const [bitmaps, bitmapsInput] = useFlag(stored.bitmaps);
+  const becomesDirect = added.direct && !stored.direct;
+  const [quiesce, quiesceInput] = useFlag(stored.quiesce || becomesDirect);
+  const [bitmaps, bitmapsInput] = useFlag(stored.bitmaps || becomesDirect);
   const [plainMirror, plainMirrorInput] = useFlag(stored.plainMirror);
   const fields = (
     <>
@@ -87,7 +94,7 @@ function useRareSettings(stored: Settings, keep: string, added: Pick<Settings, "
       )}
       {testBootField}
       {testBoot && patternField}
-      <Checkbox {...QUIESCE} {...quiesceInput} />
+      <Checkbox {...QUIESCE} {...(added.direct && OPTIONAL_AGENT)} {...quiesceInput} />
       <Checkbox {...BITMAPS} {...bitmapsInput} />
       <Checkbox {...PLAIN_MIRROR} {...plainMirrorInput} />
     </>
@@ -127,8 +134,12 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
   const [at, atInput] = useText(rule ? stored.at : "02:00");
   const alerts = useAlerts(setup.hooks);
   const [rare, rareFields] = useRareSettings(stored, keep, storage);
-  const wanted = { pool: storage.pool, keep, at: isHourly ? "" : at, ...rare };
-  const body = ruleRequest(libvirt, stored, wanted);
+  const { direct } = storage;
+  const wanted = { pool: storage.pool, direct, keep, at: isHourly ? "" : at, ...rare };
+  const [wantsFree, freeInput] = useFlag();
+  const hasMirrors = direct && setup.vms.some((vm) => vm.mirrored && vm.snapshots.length > 0);
+  const consent = hasMirrors && wantsFree && { freeMirrors: true as const };
+  const body = { ...ruleRequest(libvirt, stored, wanted), ...consent };
   const steps = [...storage.steps, ...alerts.steps];
   const commands = [...steps.map(({ command }) => command), ruleCommand(body)];
 
@@ -136,9 +147,10 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
   async function dryRun() {
     const exists = (name: string) => !storage.missing.includes(name);
     const pool = exists(wanted.pool) ? wanted.pool : stored.pool;
-    if (!pool) return null;
-    const request = ruleRequest(libvirt, stored, { ...wanted, pool, to: wanted.to.filter(exists) });
-    return result(api.POST("/host-protection", { body: { ...request, dryRun: true } }));
+    const to = wanted.to.filter(exists);
+    if (direct ? to.length === 0 && wanted.to.length > 0 : !pool) return null;
+    const request = ruleRequest(libvirt, stored, { ...wanted, pool, to });
+    return result(api.POST("/host-protection", { body: { ...request, ...consent, dryRun: true } }));
   }
   const plan = usePlan([commands, storage.missing], dryRun, (report) => (
     <Stack gap="xs">
@@ -148,6 +160,9 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
             <li key={text}>{text}</li>
           ))}
           <li>{inWords(wanted)}</li>
+          {wanted.bitmaps && !stored.bitmaps && (
+            <li>Track the changes in QEMU, so libvirt marks running VMs as tainted.</li>
+          )}
           {!rule && <li>Take the first backup now, which reads all disks.</li>}
         </ol>
       </Note>
@@ -221,6 +236,14 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
         {keepField}
       </div>
       {alerts.field}
+      {hasMirrors && (
+        <Checkbox
+          label="Delete the snapshots that only the mirrors have"
+          name="freeMirrors"
+          description="This frees the mirrors, once a direct backup has been read back. The plan lists those snapshots."
+          {...freeInput}
+        />
+      )}
       <Details label="More settings">
         {rareFields}
         {storage.moreFields}

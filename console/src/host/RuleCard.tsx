@@ -25,7 +25,7 @@ import { BackUpHostDialog } from "./BackUpHostDialog";
 import { DrillDialog } from "./drill";
 import { RestoreHostDialog } from "./RestoreHostDialog";
 import { poolsInUse, type Result, resultOf } from "./result";
-import { domainName, type Rule, SYSTEM_LIBVIRT, settingsOf } from "./rule";
+import { domainName, type Rule, SYSTEM_LIBVIRT, settingsOf, values } from "./rule";
 import { RemoveRuleDialog, RunRuleDialog } from "./ruleDialogs";
 
 const FIRST = 8;
@@ -67,7 +67,7 @@ function Results({ results }: { results: Result[] }) {
 /** The rule for all VMs: its last and next run, the result of each VM, and its drives. */
 export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Overview"] }) {
   const { libvirt, excepted, skipped } = rule;
-  const { pool, to, keep, destKeep, at } = settingsOf(rule);
+  const { pool, to, keep, destKeep, at, direct } = settingsOf(rule);
   const covered = new Set(rule.covered.map(({ vm }) => vm));
   const isCovered = ({ kind, name }: { kind: string; name: string }) =>
     kind === "vm" && covered.has(name);
@@ -94,10 +94,15 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
   const every = schedules.find((each) => each.keep === keep)?.every;
   const busy = useBatch()?.outcomes.some(isPending) && "Wait until the previous run has finished.";
   const others = [...excepted.map((name) => `${name}: left out`), ...skipped];
-  const pools = poolsInUse(rows, pool);
+  const directVms = rule.covered.filter((each) => values(each, "direct").length > 0);
+  const pools = poolsInUse(
+    rows.filter(({ name }) => !directVms.some(({ vm }) => vm === name)),
+    direct ? undefined : pool,
+  );
   const preset = {
     source:
-      to.find((each) => !isAway(each, overview.drives)) ?? (pools.includes(pool) ? pool : pools[0]),
+      to.find((each) => !isAway(each, overview.drives)) ??
+      (pools.includes(pool) ? pool : (pools[0] ?? to[0])),
     libvirt,
   };
   const actions = (

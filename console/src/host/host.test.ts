@@ -18,6 +18,8 @@ const stored = {
 test.each([
   [{ bitmaps: true, quiesce: false }, "--unset quiesce --bitmaps"],
   [{ to: ["b"] }, "--to b --away b=7d"],
+  [{ direct: true, bitmaps: true }, "--direct"],
+  [{ direct: true }, "--no-bitmaps --direct"],
   [{ to: [] }, "--unset to --unset dest-keep --unset away"],
 ])("an edit of the rule sends only its changes: %j", (changes, options) => {
   const request = ruleRequest(SYSTEM_LIBVIRT, stored, { ...stored, ...changes });

@@ -10,9 +10,9 @@ import type { Tone } from "../ui/page";
 export type Result = { row: Row; tone: Tone; text: string };
 
 /** The pools that store the VMs' snapshots. A rule's pool applies only to new mirrors. */
-export function poolsInUse(rows: Pick<Row, "disks">[], rulePool: string): string[] {
+export function poolsInUse(rows: Pick<Row, "disks">[], rulePool?: string): string[] {
   const pools = poolsOf(rows.flatMap(({ disks }) => disks));
-  return pools.length > 0 ? pools : [rulePool];
+  return pools.length > 0 || !rulePool ? pools : [rulePool];
 }
 
 /** The state of a VM's backups under a rule with the given destinations. */

@@ -33,16 +33,24 @@ export function settingsOf(rule: Rule | undefined) {
     quiesce: text("quiesce") !== "",
     bitmaps: text("bitmaps") !== "",
     plainMirror: text("plain-mirror") !== "",
+    direct: text("direct") !== "",
   };
 }
 
 export type Settings = ReturnType<typeof settingsOf>;
-export type RuleRequest = Partial<Settings> & { unset: string[]; libvirt?: string };
+export type RuleRequest = Partial<Settings> & {
+  unset: string[];
+  libvirt?: string;
+  freeMirrors?: true;
+};
 
-export function inWords({ pool, to, except, at, keep, destKeep }: Settings): string {
+export function inWords({ pool, to, except, at, keep, destKeep, direct }: Settings): string {
   const vms = except.length > 0 ? `all VMs except ${except.join(", ")}` : "all VMs";
   const there = to.length > 0 && destKeep ? ` Destinations keep ${retention(destKeep)}.` : "";
-  return `Back up ${vms} to ${[`pool ${pool}`, ...to.map(place)].join(", then ")}${at && `, at ${at}`}. Keep ${retention(keep)}.${there}`;
+  const places = direct
+    ? `directly to ${to.map(place).join(" and ")}`
+    : `to ${[`pool ${pool}`, ...to.map(place)].join(", then ")}`;
+  return `Back up ${vms} ${places}${at && `, at ${at}`}. Keep ${retention(keep)}.${there}`;
 }
 
 const optionName = (field: string) => field.replace(/[A-Z]/g, (c) => `-${c.toLowerCase()}`);
@@ -55,9 +63,12 @@ export function ruleRequest(libvirt: string, stored: Settings, wanted: Settings)
     wanted.to.some((to) => !limit.includes("=") || limit.startsWith(`${to}=`)),
   );
   const destKeep = wanted.to.length > 0 ? wanted.destKeep : "";
+  // Direct backups turn bitmaps on, unless the request turns them off.
+  const before = wanted.direct && !stored.direct ? { ...stored, bitmaps: true } : stored;
   for (const [field, value] of Object.entries({ ...wanted, away, destKeep })) {
-    if (`${value}` === `${stored[field as keyof Settings]}`) continue;
-    if (value === false || `${value}` === "") request.unset.push(optionName(field));
+    if (`${value}` === `${before[field as keyof Settings]}`) continue;
+    if (field === "bitmaps" && wanted.direct) request.bitmaps = wanted.bitmaps;
+    else if (value === false || `${value}` === "") request.unset.push(optionName(field));
     else Object.assign(request, { [field]: value });
   }
   return request;
@@ -65,8 +76,10 @@ export function ruleRequest(libvirt: string, stored: Settings, wanted: Settings)
 
 export function ruleCommand(request: RuleRequest): string {
   const options = Object.entries(request).flatMap(([field, value]) => {
-    const name = `--${optionName(field)}`;
-    return [value].flat().flatMap((each) => (each === true ? name : option(name, each)));
+    if (field === "freeMirrors") return "--yes";
+    const name = optionName(field);
+    if (typeof value === "boolean") return `--${value ? "" : "no-"}${name}`;
+    return [value].flat().flatMap((each) => option(`--${name}`, each));
   });
   return command("vm protect --all", options);
 }

@@ -104,6 +104,11 @@ export function RunRuleDialog({ rule, rows, drives }: RunProps) {
         run: () => send(vm, connected(row)),
       };
     const policy = rule.covered.find((each) => each.vm === vm);
+    if (values(policy, "direct").length > 0)
+      return {
+        commands: [],
+        run: async () => ({ text: "None of its drives is connected.", failed: true }),
+      };
     const quiesce = row.status === "running" && values(policy, "quiesce").length > 0;
     const body = { name, expires: `${EXPIRY_DAYS}d`, quiesce };
     return {
@@ -133,7 +138,8 @@ export function RunRuleDialog({ rule, rows, drives }: RunProps) {
     >
       <div>
         Takes an extra backup of one VM after the other. The schedule is not changed.
-        {rows.some((row) => connected(row).length === 0) &&
+        {values(rule, "direct").length === 0 &&
+          rows.some((row) => connected(row).length === 0) &&
           ` The extra snapshots expire after ${EXPIRY_DAYS} days.`}
       </div>
       {rows.some((row) => connected(row).length > 0) && (

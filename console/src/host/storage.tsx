@@ -5,7 +5,8 @@ import { api, result } from "../api/client";
 import { longApi } from "../api/operations";
 import { AUTO_PRUNE, shownLocation, useCredentials, usePassword } from "../backup/secrets";
 import { command } from "../format/command";
-import { place, placeOption } from "../format/place";
+import { place, placeOption, repositoryOf } from "../format/place";
+import { DIRECT } from "../protection/settings";
 import { poolOptions } from "../settings/poolOptions";
 import { disksOf } from "../subject/subject";
 import { useChoice } from "../ui/choice";
@@ -19,7 +20,7 @@ const AWAY_DAYS = 14;
 const KINDS = [
   {
     value: "new drive",
-    text: "a second drive that stays connected",
+    text: "a second drive that stays connected, encrypted",
     field: {
       label: "Directory",
       placeholder: "/backup/varve",
@@ -45,6 +46,15 @@ const KINDS = [
     },
   },
   {
+    value: "new mirrors",
+    text: "mirrors on a second drive, not encrypted",
+    field: {
+      label: "Directory",
+      placeholder: "/backup/varve",
+      description: "A new or empty directory with space for a copy of all disks.",
+    },
+  },
+  {
     value: "new host",
     text: "another host with Varve",
     field: {
@@ -54,6 +64,13 @@ const KINDS = [
     },
   },
 ];
+
+/** The names of new repositories, by their kind. */
+const REPOSITORY_NAMES = new Map([
+  ["new drive", "backup"],
+  ["new removable", "usb"],
+  ["new repository", "offsite"],
+]);
 
 function freeName(base: string, taken: string[]): string {
   let name = base;
@@ -82,7 +99,8 @@ function useNewRepository(
 ) {
   const [password, passwordFields, confirmed] = usePassword();
   const [credentials, credentialFields] = useCredentials(true);
-  const [prunes, prunesInput] = useFlag();
+  const [prunes, prunesInput] = useFlag(true);
+  const [saved, savedInput] = useFlag();
   const isBucket = location.startsWith("s3:");
   // Drives that take turns have one location, and each needs its own name.
   const repository =
@@ -116,11 +134,12 @@ function useNewRepository(
   return {
     name: `repo::${repository}`,
     step,
-    confirmed,
+    confirmed: confirmed && saved,
     fields: (
       <>
         {isBucket && credentialFields}
         {passwordFields}
+        <Checkbox label="I have stored the password away from this host" required {...savedInput} />
       </>
     ),
     moreField: <Checkbox {...AUTO_PRUNE} {...prunesInput} />,
@@ -162,7 +181,7 @@ function useMirrorPool(setup: Setup, stored: Settings, target: string, isLocal: 
 
 /** Where the backups go. For a stored rule, the choice adds a destination. */
 export function useStorage(setup: Setup, stored: Settings) {
-  const used = stored.pool ? [stored.pool, ...stored.to] : [];
+  const used = stored.pool && !stored.direct ? [stored.pool, ...stored.to] : stored.to;
   const known = [
     ...setup.pools.map(({ name }) => name),
     ...setup.repositories.filter(({ asOf }) => !asOf).map(({ name }) => `repo::${name}`),
@@ -184,10 +203,11 @@ export function useStorage(setup: Setup, stored: Settings) {
   });
   const kind = KINDS.find(({ value }) => value === where);
   const removable = where === "new removable";
-  const encrypted = removable || where === "new repository";
-  const isDrive = where === "new drive";
+  const base = REPOSITORY_NAMES.get(where);
+  const encrypted = base !== undefined;
+  const isDrive = where === "new mirrors";
   const [location, locationInput] = useText();
-  const repository = useNewRepository(setup, stored, location, removable ? "usb" : "offsite");
+  const repository = useNewRepository(setup, stored, location, base ?? "");
   const target = encrypted
     ? repository
     : isDrive
@@ -199,10 +219,18 @@ export function useStorage(setup: Setup, stored: Settings) {
     target.name,
     isDrive || setup.poolNames.includes(where),
   );
-  const created = [target, mirrors].filter(({ step }) => step);
+  const destinations = [...stored.to, ...(where ? [target.name] : [])];
+  const mayBeDirect =
+    stored.direct || (destinations.length > 0 && destinations.every(repositoryOf));
+  const [wantsDirect, directInput] = useFlag(stored.direct || !stored.pool);
+  const direct = mayBeDirect && wantsDirect;
+  // The server chooses the pool for the records of direct backups.
+  const pool = direct ? stored.pool : mirrors.name;
+  const created = (direct ? [target] : [target, mirrors]).filter(({ step }) => step);
   return {
-    pool: mirrors.name,
-    to: target.name && target.name !== mirrors.name ? [target.name] : [],
+    pool,
+    direct,
+    to: target.name && target.name !== pool ? [target.name] : [],
     away: removable ? [`${target.name}=${AWAY_DAYS}d`] : [],
     /** The pools and repositories that exist only after the steps. */
     missing: created.map(({ name }) => name).filter((name) => !known.includes(name)),
@@ -224,7 +252,8 @@ export function useStorage(setup: Setup, stored: Settings) {
     ),
     moreFields: (
       <>
-        {mirrors.fields}
+        {mayBeDirect && <Checkbox {...DIRECT} {...directInput} />}
+        {!direct && mirrors.fields}
         {encrypted && repository.moreField}
       </>
     ),

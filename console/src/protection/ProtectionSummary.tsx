@@ -27,10 +27,10 @@ export function Part(props: { label: string; setting: string | null; children: R
 /** The newest snapshot, replica and boot test of a VM, each with the setting that renews it. */
 export function ProtectionSummary({
   row,
-  mirrored,
+  vm: { mirrored, direct },
 }: {
   row: Schemas["OverviewRow"];
-  mirrored: boolean;
+  vm: Schemas["Vm"];
 }) {
   const { protection, newestSnapshot, bootTest } = row;
   const copies = useQuery(copiesQuery).data?.copies;
@@ -40,7 +40,7 @@ export function ProtectionSummary({
     <section className="card" aria-label="Protection">
       <dl className="summary">
         <Part
-          label="Last snapshot"
+          label={direct ? "Last backup" : "Last snapshot"}
           setting={protection.keep && `keeps ${retention(protection.keep)}`}
         >
           {newestSnapshot && <Time value={newestSnapshot.created} />}
@@ -50,7 +50,7 @@ export function ProtectionSummary({
           setting={
             protection.to.length > 0
               ? `sent automatically to ${protection.to.map(place).join(", ")}${history}`
-              : mirrored
+              : mirrored && !direct
                 ? "each snapshot updates its mirrors"
                 : null
           }
@@ -74,6 +74,7 @@ export function ProtectionSummary({
           would be lost with them.
         </Note>
       ) : (
+        !direct &&
         exposure(row) && (
           <Note tone="warn">
             {mirrored

@@ -27,7 +27,7 @@ export const REPLACE_EFFECT =
   "The VM must be off. It keeps its identity and protection, and its present disks are kept as a snapshot if they can be read.";
 
 export const ORIGINAL_EFFECT =
-  "The VM must be off. Its own images are saved as a held snapshot and then overwritten, and lost ones are created. Its definition and firmware state are restored too.";
+  "The VM must be off. Its own images are saved and then overwritten, and lost ones are created. Its definition and firmware state are restored too.";
 
 export function OriginalImages({ images }: { images: Schemas["OriginalImage"][] }) {
   if (images.length === 0) return null;

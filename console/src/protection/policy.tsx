@@ -38,6 +38,7 @@ const LABELS: Record<Setting["setting"], string> = {
   "take-in": "Take in other tools' snapshots",
   bitmaps: "Read only the changes",
   "plain-mirror": "Accept unencrypted mirrors",
+  direct: "Back up directly",
 };
 
 const value = ({ values }: Setting) => values.map(place).join(", ") || "none";

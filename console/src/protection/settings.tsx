@@ -51,9 +51,15 @@ export const QUIESCE = {
 };
 
 export const BITMAPS = {
-  label: "Read only the changes of qcow2 disks",
+  label: "Read only the changes",
   name: "bitmaps",
-  description: "Adds a dirty bitmap, with which libvirt can fail to revert an internal snapshot.",
+  description: "Uses QEMU's monitor, so libvirt marks a running VM as tainted.",
+};
+
+export const DIRECT = {
+  label: "Back up directly",
+  name: "direct",
+  description: "Needs no space on this host. Otherwise a pool stores a mirror of each disk.",
 };
 
 export const PLAIN_MIRROR = {

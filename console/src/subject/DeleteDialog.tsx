@@ -12,7 +12,7 @@ import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { DeletePreview, previewQuery } from "./DeletePreview";
-import { disksOf, usePool } from "./subject";
+import { disksOf, storedParts, usePool } from "./subject";
 import { address, type Part, undeleteDisk, undeleteSnapshots } from "./undo";
 
 const DISK = "/pools/{pool}/disks/{disk}";
@@ -174,7 +174,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   const [grace, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
   const [undefine, undefineInput] = useFlag();
   const path = { vm: vm.name };
-  const what = vm.mirrored ? `the mirrors of ${vm.name}` : vm.name;
+  const what = vm.mirrored ? `the ${storedParts(vm)} of ${vm.name}` : vm.name;
   const query = useQuery({
     queryKey: ["delete-vm-preview", vm.name],
     gcTime: 0,
@@ -206,7 +206,11 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
 
   return (
     <ActionDialog
-      title={`Delete ${what} with ${vm.mirrored ? "their" : "its disks and"} snapshots`}
+      title={
+        vm.direct && vm.snapshots.length === 0
+          ? `Delete ${what}`
+          : `Delete ${what} with ${vm.mirrored ? "their" : "its disks and"} snapshots`
+      }
       submitLabel="Delete"
       destructive
       command={command("vm delete", vm.name, option("--grace", grace), undefine && "--undefine")}

@@ -33,12 +33,19 @@ export function SubjectTabs({ subject, tab }: { subject: Subject; tab: string | 
   ];
   if (!vm?.mirrored) links.push([href("serving"), "Serving"]);
   if (vm) links.splice(1, 0, [href("timeline"), "Timeline"], [href("protection"), "Protection"]);
+  // A VM with direct backups has nothing in a pool to show.
+  const backupsOnly = vm?.direct && vm.snapshots.length === 0;
+  const shown = backupsOnly && tab !== "protection" ? "timeline" : tab;
   return (
     <>
-      <Links label={`Views of ${subjectName(subject)}`} current={href(tab)} links={links} />
+      <Links
+        label={`Views of ${subjectName(subject)}`}
+        current={href(shown)}
+        links={backupsOnly ? links.slice(1, 3) : links}
+      />
       {vm && tab === "protection" ? (
         <ProtectionTab vm={vm} />
-      ) : vm && tab === "timeline" ? (
+      ) : vm && shown === "timeline" ? (
         <TimelineTab vm={vm} disk={disk} />
       ) : (
         <>

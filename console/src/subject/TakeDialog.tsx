@@ -99,13 +99,17 @@ function TakeDialog({ subject }: { subject: Subject }) {
         {...nameInput}
       />
       <TextInput label="Description" name="description" {...descriptionInput} />
-      <TextInput
-        label="Expires"
-        placeholder="Never"
-        description="A duration or a date: 72h, 30d, 2027-06-30."
-        name="expires"
-        {...expiresInput}
-      />
+      {vm?.direct ? (
+        <Note tone="info">It is stored as a backup, and expires with the VM's other backups.</Note>
+      ) : (
+        <TextInput
+          label="Expires"
+          placeholder="Never"
+          description="A duration or a date: 72h, 30d, 2027-06-30."
+          name="expires"
+          {...expiresInput}
+        />
+      )}
       {vm ? (
         <>
           <Checkbox

@@ -59,11 +59,11 @@ function Picture({ timeline, ...subject }: Props & { timeline: Schemas["VmTimeli
     : [];
   const [longest] = missed.toSorted((a, b) => b.to - b.from - (a.to - a.from));
   const selected = states.find(({ selector }) => selector === params.get("state"));
+  const local = states.filter((state) => state.local);
   const lanes = [
-    {
-      label: subject.vm.mirrored ? "in its mirrors" : "on the VM",
-      states: states.filter(({ local }) => local),
-    },
+    ...(subject.vm.direct && local.length === 0
+      ? []
+      : [{ label: subject.vm.mirrored ? "in its mirrors" : "on the VM", states: local }]),
     ...timeline.destinations
       .filter(({ problem }) => !problem)
       .map(({ to }) => ({

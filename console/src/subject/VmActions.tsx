@@ -14,7 +14,7 @@ import { DeleteVmDialog } from "./DeleteDialog";
 import { FlattenVmDialog } from "./FlattenVmDialog";
 import { RenameVmDialog } from "./RenameVmDialog";
 import { StopVmDialog } from "./StopVmDialog";
-import { isRunning } from "./subject";
+import { isRunning, storedParts } from "./subject";
 import { TakeButton } from "./TakeDialog";
 
 type Vm = Schemas["Vm"];
@@ -89,7 +89,7 @@ export function VmActions({ vm, disk, protection }: Props) {
         )}
         {disk && (
           <ActionItem dialog={<MoveDialog subject={{ disk, vm }} />}>
-            {vm.mirrored ? "Move its mirrors" : "Move to another pool"}
+            {vm.mirrored ? `Move its ${storedParts(vm)}` : "Move to another pool"}
           </ActionItem>
         )}
         {disk && !vm.mirrored && (
@@ -111,7 +111,7 @@ export function VmActions({ vm, disk, protection }: Props) {
           blocked={running && !vm.mirrored && "Stop it first."}
           dialog={<DeleteVmDialog vm={vm} />}
         >
-          {vm.mirrored ? "Delete its mirrors" : "Delete VM"}
+          {vm.mirrored ? `Delete its ${storedParts(vm)}` : "Delete VM"}
         </ActionItem>
       </ActionMenu>
     </>

@@ -16,7 +16,7 @@ import { Card, PageTitle } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
 import { SubjectTabs } from "./SubjectTabs";
-import { disksOf } from "./subject";
+import { disksOf, storedParts } from "./subject";
 import { StatusTag } from "./tags";
 import { VmActions } from "./VmActions";
 
@@ -61,7 +61,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
               <ReplaceDialog
                 vm={name}
                 destinations={[
-                  ...(vm.mirrored ? poolsOf(recorded) : []),
+                  ...(vm.mirrored && storedParts(vm) === "mirrors" ? poolsOf(recorded) : []),
                   ...(status.data?.row?.protection.to ?? []),
                 ]}
                 mirrored={Boolean(vm.mirrored)}
@@ -90,7 +90,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
               {({ row, attention }) => (
                 <>
                   {attention.length > 0 && <Attention items={attention} />}
-                  {row && <ProtectionSummary row={row} mirrored={Boolean(vm.mirrored)} />}
+                  {row && <ProtectionSummary row={row} vm={vm} />}
                 </>
               )}
             </Loaded>
@@ -101,7 +101,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
                 <Empty
                   title={
                     vm.mirrored
-                      ? "The mirrors of this VM cannot be read"
+                      ? `The ${storedParts(vm)} of this VM cannot be read`
                       : "This VM cannot open its disks"
                   }
                 >

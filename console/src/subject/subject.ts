@@ -41,3 +41,7 @@ export function forbidden(capability: Schemas["Capability"] | undefined): string
   if (!capability || capability.allowed) return undefined;
   return `${capability.reason.replace(/\.?$/, ".")} ${capability.cure ?? ""}`.trim();
 }
+
+/** What a pool has of a VM whose disks stay in place. */
+export const storedParts = (vm: Schemas["Vm"]) =>
+  vm.direct && vm.snapshots.length === 0 ? "records" : "mirrors";
