@@ -355,7 +355,11 @@ public final class SettingsRestore {
     }
     Policy given = Policy.DEFAULT;
     for (Setting<?> setting : Setting.all()) {
-      boolean setHere = now.policy().origin(setting) == VM && !now.policy().isDefault(setting);
+      // The restore itself has registered the VM as one with direct backups.
+      boolean setHere =
+          now.policy().origin(setting) == VM
+              && !now.policy().isDefault(setting)
+              && !(setting == Setting.DIRECT && now.records().isUnprotected());
       boolean overrides = membership != null && setting.scope() == Setting.Scope.RULE;
       if (setting.scope() != Setting.Scope.VM
           && (setting == TO || (!setHere && (overrides || !wanted.isDefault(setting))))
