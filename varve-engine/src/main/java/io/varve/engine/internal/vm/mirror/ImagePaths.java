@@ -123,7 +123,8 @@ final class ImagePaths {
       }
     }
     for (Path folder : Stream.concat(folders.stream(), storagePools.stream()).distinct().toList()) {
-      if (Files.isDirectory(folder)) {
+      // The regular files beside a block device are links such as /dev/core.
+      if (Files.isDirectory(folder) && !folder.equals(Path.of("/dev"))) {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, Files::isRegularFile)) {
           for (Path other : files) {
             if (isBackedBy(other, "qcow2", List.of(), file)) {
