@@ -137,6 +137,32 @@ class DirectRestoreIT {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aHostRestoreDefinesALostDomainOnItsIntactImages(boolean newHome) throws IOException {
+    backUpAndChange();
+    List<byte[]> present = vms.contents("web");
+    vms.virsh("undefine web");
+    Cli cli = newHome ? new Cli(bed.host.folder.resolve("new-home")) : bed.host.cli;
+    if (newHome) {
+      cli.ok(
+          "repo",
+          "add",
+          "usb",
+          bed.host.folder + "/usb",
+          "--password-file",
+          bed.host.secret(Restic.PASSWORD).toString());
+      cli.ok("pool", "rescan", bed.host.folder + "/pool");
+    }
+    cli.ok(
+        "vm restore repo::usb --all --pool p --trust-definition --take-over --yes --libvirt %s"
+            .formatted(daemon.uri())
+            .split(" "));
+    MirrorBed.assertEqual(vms.contents("web"), present);
+    cli.ok("vm", "snapshot", "web@next");
+    MirrorBed.assertEqual(bed.restored("usb", "web", "next"), present);
+  }
+
   @Test
   void aDamagedBackupChangesNoImage() throws IOException {
     bed.startWithData("web", "web.raw", 8);

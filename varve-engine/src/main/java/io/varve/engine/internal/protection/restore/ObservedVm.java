@@ -167,6 +167,8 @@ final class ObservedVm {
         entry.isMirrored()
             && (!subject.listed()
                 || !lostPools.isEmpty()
+                // Only a backup has the definition of a VM with direct backups.
+                || (state == null && disks().stream().anyMatch(this::isDirect))
                 || entry.recordedDisks().stream().anyMatch(disk -> resolve(disk).isEmpty())));
   }
 
@@ -391,13 +393,14 @@ final class ObservedVm {
       return LocalVms.Condition.MISSING;
     }
     return !runs()
-            && ((file.isBlankDevice()
-                    && (mirror == null
-                        || MirrorRow.isDirect(context, mirror.disk())
-                        || !isBlank(mirror)))
+            && ((file.isBlankDevice() && (mirror == null || isDirect(mirror) || !isBlank(mirror)))
                 || (known && file.isDamaged()))
         ? LocalVms.Condition.UNREADABLE
         : LocalVms.Condition.INTACT;
+  }
+
+  private boolean isDirect(ResolvedDisk mirror) {
+    return MirrorRow.isDirect(context, mirror.disk());
   }
 
   private boolean isBlank(ResolvedDisk mirror) {
