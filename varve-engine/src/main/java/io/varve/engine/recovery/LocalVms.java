@@ -55,7 +55,8 @@ public interface LocalVms {
   /// @param lostPools the names of its pools that are unknown, or whose directory is gone or empty
   /// @param unknownPools the pools that had its disks and are on this host, but were not added.
   ///   Only the source may name them
-  /// @param lacksMirrors it is in place, and one of its mirrors does not exist
+  /// @param lacksMirrors it is in place, and one of its mirrors does not exist, or they cannot
+  ///   supply its lost domain
   record Observation(
       Registration registration,
       Domain domain,

@@ -55,7 +55,7 @@ final class ReferenceHost implements Closeable {
   /// @param nights the number of earlier nights, in which the drives take weekly turns
   void setUp(boolean direct, int nights) throws IOException {
     install();
-    sh("for each in images mirrors a b; do drive $each 256M; done");
+    sh("for each in images mirrors a b; do drive $each %dM; done".formatted(256 + 32 * nights));
     sh("connect images /srv/images; connect mirrors /srv/mirrors");
     sh("install_vms %s; fill_drive".formatted(blockDevice.path()));
     sh("protect %d %s".formatted(-8 - nights, direct ? "direct" : "mirrors"));

@@ -146,7 +146,11 @@ class ReferenceHostIT {
       }
       case GUESTS_DATA -> {
         host.sh("power_off");
-        yield new Recovery("b", "--before 3d --replace", onDriveA);
+        // Only the drive that was connected has a direct backup of that night.
+        String drive = direct ? "a" : "b";
+        host.sh("connect %s /srv/backup".formatted(drive));
+        yield new Recovery(
+            drive, "--before 3d --replace" + (direct ? " --except " + DELETED : ""), onDriveA);
       }
       case ONE_VM -> {
         host.sh("virsh 'destroy mail; undefine mail'; rm $images/mail.qcow2");
