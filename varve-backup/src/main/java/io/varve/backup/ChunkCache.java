@@ -47,7 +47,7 @@ public record ChunkCache(
     return home.resolve("chunk-ids").resolve(vm.toString());
   }
 
-  /// @param damage is told if the file is not used
+  /// @param damage receives the reason if the file is unusable
   public static ChunkCache load(Path home, UUID vm, Consumer<String> damage) {
     Path file = file(home, vm);
     try {
