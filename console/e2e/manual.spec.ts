@@ -50,12 +50,12 @@ test("the manual can be searched without a server", async ({ context }) => {
 });
 
 const PHRASES: [phrase: string, page: string][] = [
-  ["nightly backup", "index"],
+  ["nightly backup", "guide/nightly"],
   ["undo upgrade", "index"],
   ["rollback", "guide/snapshots"],
   ["linked clone", "guide/clones"],
   ["golden image", "guide/clones"],
-  ["backup all VMs", "guide/leave-disks"],
+  ["backup all VMs", "guide/nightly"],
   ["offsite backup", "guide/backups"],
   ["USB drive", "guide/drives"],
   ["retention policy", "guide/schedules"],

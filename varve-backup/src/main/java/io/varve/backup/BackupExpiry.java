@@ -7,10 +7,12 @@ import io.varve.engine.recovery.BootEvidence;
 import io.varve.engine.replica.ManualBackups;
 import io.varve.engine.replica.ReplicaState;
 import java.time.Instant;
+import java.time.LocalDate;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -18,6 +20,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /// Decides which backups of one source a rule deletes.
 ///
@@ -77,6 +80,7 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
     if (!explicit) {
       expired.removeAll(ManualBackups.kept(rule, history, Backup::isManual, date, now, zone));
     }
+    expired.removeIf(each -> isLastOfADisk(rule, each, history, date, now));
     Map<Boolean, Backup> lastOfKind = new HashMap<>();
     for (int i = 1; i < history.size(); i++) {
       Backup previous = history.get(i - 1);
@@ -91,6 +95,36 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
       }
     }
     return expired;
+  }
+
+  /// A later backup of the same day does not displace a scheduled one whose disk it lacks.
+  private boolean isLastOfADisk(
+      Keep rule, Backup backup, List<Backup> history, Function<Backup, Instant> date, Instant now) {
+    if (!backup.manifest().scheduled()) {
+      return false;
+    }
+    LocalDate day = LocalDate.ofInstant(date.apply(backup), zone);
+    List<Backup> later =
+        history.subList(history.indexOf(backup) + 1, history.size()).stream()
+            .filter(each ->
+                each.manifest().scheduled()
+                    && LocalDate.ofInstant(date.apply(each), zone).equals(day))
+            .toList();
+    Set<String> lost = files(backup);
+    later.forEach(each -> lost.removeAll(files(each)));
+    if (later.isEmpty() || lost.isEmpty()) {
+      return false;
+    }
+    List<Backup> others =
+        history.reversed().stream().filter(each -> !later.contains(each)).toList();
+    return !rule.past(others, each -> each.manifest().scheduled(), date, now, zone)
+        .contains(backup);
+  }
+
+  private static Set<String> files(Backup backup) {
+    return backup.manifest().disks().stream()
+        .map(Manifest.Disk::file)
+        .collect(Collectors.toCollection(HashSet::new));
   }
 
   /// The newest backup of each kind stays.

@@ -4,6 +4,8 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.system.AttentionItem;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
@@ -300,6 +302,62 @@ class DirectBackupIT {
     vms.ok("vm snapshot web@whole");
     assertThat(bed.allocated("usb") - stored).isLessThan(120L * MIB);
     vms.ok("backup check usb --read-data");
+  }
+
+  @Test
+  void aKillAfterPublishingLeavesAWholeBackupAndLosesNoChange() throws IOException {
+    bed.startWithData("web", "web.raw", 8);
+    bed.protect("web", "");
+    vms.write("web");
+    bed.killBackup("web", "published", 1);
+    MirrorBed.assertEqual(bed.restored("usb", "web", "killed"), vms.contents("web"));
+    vms.write("web");
+    bed.night();
+    bed.assertNewestIsCurrent("usb", "web");
+    assertThat(vms.problems()).isEmpty();
+  }
+
+  @Test
+  void aKilledChangeOverIsRepeated() throws IOException {
+    vms.define("web");
+    vms.protect("web", "--to repo::usb");
+    vms.write("web");
+    vms.ok("vm snapshot web@local");
+    List<byte[]> local = vms.contents("web");
+    bed.kill(
+        "free-mirrors",
+        "cleared",
+        1,
+        ProtectionOperations.PROTECT,
+        ProtectVm.of("web").direct(true).freeMirrors(true).build());
+    vms.assertStored("p/web", "local", local);
+    vms.write("web");
+    bed.night();
+    bed.assertNewestIsCurrent("usb", "web");
+    assertThat(vms.ok("vm protect web --direct --yes")).contains("freed its mirrors");
+    bed.backUp("web", "next");
+    assertThat(vms.problems()).isEmpty();
+  }
+
+  @Test
+  void aSecondBackupOfADayKeepsTheOneWithAnExcludedDisk() throws IOException {
+    String two =
+        MirrorBed.disk(vms.image("a.raw", "-f raw %s 1M"), "vda")
+            + MirrorBed.disk(vms.image("b.raw", "-f raw %s 2M"), "vdb");
+    vms.define(VirtInstall.BIOS, "web", two);
+    vms.ok(
+        "vm protect %s --direct --pool p --keep 2d --to repo::usb".formatted(vms.address("web")));
+    String first = bed.names("usb", "web").getFirst();
+    vms.virsh(
+        "attach-disk web %s vdc --config --subdriver raw"
+            .formatted(vms.image("c.raw", "-f raw %s 3M")));
+    assertThat(vms.ok("vm protect web --exclude vdb")).doesNotContain("deleted");
+    assertThat(bed.names("usb", "web")).hasSize(2);
+    assertThat(bed.restored("usb", "web", first).getLast()).hasSize(2 * MIB);
+    bed.night();
+    assertThat(bed.names("usb", "web")).contains(first);
+    bed.night();
+    assertThat(bed.names("usb", "web")).hasSize(2).doesNotContain(first);
   }
 
   @Test

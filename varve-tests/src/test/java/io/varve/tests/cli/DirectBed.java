@@ -15,6 +15,7 @@ import io.varve.engine.Varve;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.json.ApiJson;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Restic;
 import io.varve.testkit.ToolRun;
@@ -145,6 +146,14 @@ final class DirectBed implements AutoCloseable {
 
   /// Runs the backup `@killed` in a process that dies at the `number`th occurrence of a step.
   void killBackup(String vm, String step, int number) throws IOException {
+    kill("direct-backup", step, number, VmOperations.SNAPSHOT, snapshot(vm, "killed"));
+    vms.awaitWatchdog(vm);
+  }
+
+  /// Runs a request in a process that dies at the `number`th occurrence of a step.
+  <Q extends Record> void kill(
+      String action, String step, int number, Operation<Q, ?> operation, Q request)
+      throws IOException {
     ToolRun run =
         ToolRun.of(
             List.of(
@@ -156,11 +165,12 @@ final class DirectBed implements AutoCloseable {
                 System.getProperty("java.class.path"),
                 Dying.class.getName(),
                 host.home.toString(),
-                vm,
+                action,
                 step,
-                String.valueOf(number)));
+                String.valueOf(number),
+                operation.id(),
+                ApiJson.compact(request)));
     assertThat(run.exit()).as(run.err()).isEqualTo(9);
-    vms.awaitWatchdog(vm);
   }
 
   static final class Dying {
@@ -170,17 +180,30 @@ final class DirectBed implements AutoCloseable {
       Path home = Path.of(arguments[0]);
       StepHook hook =
           at(
-              "direct-backup",
+              arguments[1],
               arguments[2],
               atCall(Integer.parseInt(arguments[3]), () -> Runtime.getRuntime().halt(9)));
       try (Varve varve =
           Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withSteps(hook))) {
-        new Dispatcher(
+        Dispatcher dispatcher =
+            new Dispatcher(
                 new Dispatcher.Environment(
-                    () -> varve, home, InstantSource.system(), System.getenv(), Membership.NONE))
-            .client(Caller.trusted("ann", Channel.COMMAND))
-            .call(VmOperations.SNAPSHOT, snapshot(arguments[1], "killed"), Observer.NONE);
+                    () -> varve, home, InstantSource.system(), System.getenv(), Membership.NONE));
+        call(
+            dispatcher,
+            dispatcher.operations().stream()
+                .filter(each -> each.id().equals(arguments[4]))
+                .findFirst()
+                .orElseThrow(),
+            arguments[5]);
       }
+    }
+
+    private static <Q extends Record> void call(
+        Dispatcher dispatcher, Operation<Q, ?> operation, String request) {
+      dispatcher
+          .client(Caller.trusted("ann", Channel.COMMAND))
+          .call(operation, ApiJson.read(request, operation.requestType()), Observer.NONE);
     }
   }
 

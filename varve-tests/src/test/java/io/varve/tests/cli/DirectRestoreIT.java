@@ -2,11 +2,9 @@
 package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.VmOperations;
-import io.varve.engine.StepHook;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.Restic;
@@ -269,18 +267,12 @@ class DirectRestoreIT {
     MirrorBed.assertEqual(vms.contents("live"), good);
   }
 
-  private void interruptAt(String step) {
-    StepHook interrupt =
-        (operation, name) -> {
-          if (operation.equals("restore") && name.equals(step)) {
-            throw new IllegalStateException("interrupted");
-          }
-        };
-    assertThatThrownBy(() ->
-            bed.call(
-                interrupt,
-                VmOperations.REVERT,
-                RevertVm.of("web", "good").toOriginal(true).build()))
-        .hasStackTraceContaining("interrupted");
+  private void interruptAt(String step) throws IOException {
+    bed.kill(
+        "restore",
+        step,
+        1,
+        VmOperations.REVERT,
+        RevertVm.of("web", "good").toOriginal(true).build());
   }
 }

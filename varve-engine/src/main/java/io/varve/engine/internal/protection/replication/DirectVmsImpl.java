@@ -92,6 +92,7 @@ public record DirectVmsImpl(
   @Override
   public void stored(LiveState state, String to, long generation) {
     Problems.guard(() -> {
+      context.step("direct-backup", "published");
       for (BackupTarget.Disk each : state.disks()) {
         ResolvedDisk disk =
             new Resolver(context).again(each.id(), DiskAddress.parseDisk(each.address()));

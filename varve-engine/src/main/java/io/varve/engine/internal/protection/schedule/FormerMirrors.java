@@ -2,6 +2,8 @@
 package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.internal.store.lifecycle.ClockJumps;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import java.io.IOException;
@@ -18,7 +20,8 @@ import java.util.UUID;
 ///
 /// They get no new snapshots, which alone would displace the old ones. So the rule counts the VM's
 /// later snapshots too.
-record FormerMirrors(EngineServices services, UpkeepReporter events, Retention retention) {
+record FormerMirrors(
+    Context context, EngineServices services, UpkeepReporter events, Retention retention) {
   /// @param unit of a VM with mirrors
   void expire(
       ScheduleTarget unit, ClockJumps clock, Instant now, SnapshotPruner pruner, boolean dryRun)
@@ -55,7 +58,9 @@ record FormerMirrors(EngineServices services, UpkeepReporter events, Retention r
           Kind.DELETED,
           "beyond retention (" + unit.schedule().keep() + ")",
           null);
-      if (!dryRun && services.mirrors().deleteIfEmpty(vm, mirror)) {
+      // The record of a direct backup has no data, and its backups stay.
+      boolean direct = MirrorRow.isDirect(context, mirror.disk());
+      if (!dryRun && services.mirrors().deleteIfEmpty(vm, mirror) && !direct) {
         events.add(
             Kind.NOTE,
             mirror.address(),

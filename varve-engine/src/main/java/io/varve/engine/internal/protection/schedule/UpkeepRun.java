@@ -382,7 +382,7 @@ final class UpkeepRun {
             delete.ofSchedule(unit, retention, clocks, after, !poolDirs.isEmpty());
             if (unit.mirrors()) {
               UUID pool = unit.disks().getFirst().poolDir().row().id();
-              new FormerMirrors(services, events, retention)
+              new FormerMirrors(context, services, events, retention)
                   .expire(unit, Objects.requireNonNull(clocks.get(pool)), after, delete, dryRun);
             }
           });
