@@ -224,7 +224,8 @@ class DirectRestoreIT {
     List<byte[]> present = vms.contents("web");
     interruptAt("mirrors");
     assertThat(vms.fails("vm restore --abort web --yes")).contains("partly restored");
-    assertThat(holds()).isEqualTo(2);
+    // The killed process also leaves the hold of its own reading.
+assertThat(holds()).isEqualTo(3);
     vms.ok("vm revert web@before-restore --to-original --yes");
     MirrorBed.assertEqual(vms.contents("web"), present);
     assertThat(holds()).isZero();
