@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect } from "@playwright/test";
 import { findings } from "./findings";
 import { Libvirt } from "./libvirt";
-import { button, dialog, plan, submit, test } from "./site";
+import { button, dialog, notices, plan, submit, test } from "./site";
 
 let libvirt: Libvirt;
 /** On another file system than the images. */
@@ -31,8 +31,7 @@ test("the dialog sets up direct backups, and the timeline restores one", async (
   test.slow();
   const region = (name: string) => page.getByRole("region", { name, exact: true });
   const card = region("Backups of this host");
-  // The domains of this machine's own libvirt would change the verdict.
-  await page.route("**/api/v1/domains", (route) => route.fulfill({ json: [] }));
+
   await page.goto(await site.start("console", "--home", site.home));
   await region("Get started").getByRole("button").first().click();
   await page.getByLabel("Directory").fill(drive);
@@ -49,7 +48,7 @@ test("the dialog sets up direct backups, and the timeline restores one", async (
   expect(await findings(page)).toEqual([]);
   await submit(page);
 
-  await expect(region("Verdict")).toHaveText("No problems: 2 VMs are protected");
+  await expect(region("Verdict")).toContainText(/^No problems found; 2 of \d+ VMs backed up/);
   await expect(card).toContainText(/repository backup.*mail backed up.*web backed up/);
   await expect(card).not.toContainText("pool");
   expect(await site.varve("vm", "protect", "web", "--show")).toMatch(
@@ -65,7 +64,7 @@ test("the dialog sets up direct backups, and the timeline restores one", async (
   expect(await site.varve("vm", "protect", "web", "--show")).toMatch(/bitmaps +no/);
   await button(page, "Back up now").click();
   await submit(page);
-  await expect(region("Backups: results")).toContainText("2 done");
+  await expect(notices(page)).toContainText("Backed up 2 of 2 VMs.");
 
   qemuIo("write -P 7 64k 4k");
   await card.getByRole("link", { name: "web" }).click();

@@ -44,7 +44,7 @@ test.beforeAll(async () => {
 
 test.beforeEach(async ({ page, context }) => {
   await context.addCookies(cookies);
-  // The domains of this machine's own libvirt would change the verdict.
+  // The domains of this machine's own libvirt would change the table.
   await page.route("**/api/v1/domains", (route) =>
     route.fulfill({ json: [{ name: `${libvirt.uri}#scratch` }] }),
   );
@@ -71,7 +71,7 @@ async function expectPresentable(page: Page) {
 async function backUpNow(page: Page) {
   await button(page, "Back up now").click();
   await submit(page);
-  await expect(region(page, "Backups: results")).toContainText("2 done");
+  await expect(notices(page)).toContainText("Backed up 2 of 2 VMs.");
 }
 
 test("one dialog with five fields mirrors the host", async ({ page, context }) => {
@@ -104,7 +104,7 @@ test("one dialog with five fields mirrors the host", async ({ page, context }) =
   await plan(page, "Protects 2 VMs now");
   await submit(page);
   expect(mail).toContain("To: ops@example.org");
-  await expect(region(page, "Verdict")).toHaveText("No problems: 2 VMs are protected");
+  await expect(region(page, "Verdict")).toContainText(/^No problems found; 2 of \d+ VMs backed up/);
   await expect(card(page)).toContainText(/every day at 03:00.*mail backed up.*web backed up/);
   await expect(page.getByRole("row", { name: "scratch" })).toContainText("left out");
   await expectPresentable(page);
@@ -116,7 +116,7 @@ test("a lost image comes first, and is restored from the latest backup", async (
   await backUpNow(page);
   rmSync(image("web"));
   await page.reload();
-  await expect(region(page, "Verdict")).toHaveText("1 VM is damaged or missing: web");
+  await expect(region(page, "Verdict")).toContainText("1 problem found, affecting web");
   await expectPresentable(page);
   await button(region(page, "Needs attention"), "Restore").click();
   await expectPresentable(page);

@@ -87,6 +87,20 @@ export class Site {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
+  /** Starts a command with this site's home, whose clock is a day behind. */
+  yesterday(...words: string[]): ChildProcess {
+    const env = {
+      ...process.env,
+      NO_FAKE_STAT: "1",
+      FAKETIME_DONT_FAKE_MONOTONIC: "1",
+      FAKETIME_FORCE_MONOTONIC_FIX: "0",
+    };
+    return spawn("faketime", ["-m", "-f", "-1d", VARVE, ...words, "--home", this.home], {
+      env,
+      stdio: "ignore",
+    });
+  }
+
   /** Runs a command with this site's home, and returns its output. */
   async varve(...words: string[]): Promise<string> {
     return (await promisify(execFile)(VARVE, [...words, "--home", this.home])).stdout.trim();
@@ -211,6 +225,7 @@ export const SCREENS: [name: string, path: string, text: string | RegExp][] = [
   ["serving", "/disks/main/debian/serving", "IOPS limit"],
   ["protection", "/protection", /with checksums/],
   ["backups", "/backups", /No repositories|Backups in/],
+  ["runs", "/runs", "Recent runs"],
   ["cluster", "/cluster", "This host is in no cluster"],
   ["hooks", "/settings/hooks", "No hooks"],
   ["activity", "/activity", /^succeeded$/],

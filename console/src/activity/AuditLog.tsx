@@ -53,6 +53,10 @@ const MAIN_OPERATIONS = [
   "verifyVm",
 ];
 
+/** A transfer to a repository. */
+const isBackup = ({ operation, actor, request }: Entry) =>
+  operation === "sendDisks" && `${actor} ${JSON.stringify(request)}`.includes("repo::");
+
 /** The last record of each request, newest first. */
 function latest(records: Entry[]): Entry[] {
   return [...new Map(records.map((record) => [record.requestId, record])).values()].sort(
@@ -151,7 +155,7 @@ export function AuditLog() {
                     <time dateTime={record.time}>{timestamp(record.time)}</time>
                   </Table.Td>
                   <Table.Td>
-                    {operationName(record.operation)}{" "}
+                    {operationName(isBackup(record) ? "createBackups" : record.operation)}{" "}
                     <span className="name">{record.subject.replace("repo::", "repository ")}</span>
                     <div className="muted small narrow-only">
                       {timestamp(record.time)}, {record.actor}
@@ -161,9 +165,15 @@ export function AuditLog() {
                         <Brief>{message(record.problem.detail)}</Brief>
                       </div>
                     )}
+                    {record.warnings?.map((text) => (
+                      <div key={text} className="muted small grow">
+                        <Brief>{message(text)}</Brief>
+                      </div>
+                    ))}
                   </Table.Td>
                   <Table.Td className="wide-only">
-                    {record.actor}{" "}
+                    {" "}
+                    {record.actor.replace("repo::", "repository ")}{" "}
                     {record.channel !== "schedule" && (
                       <span className="muted small">
                         via {CHANNELS[record.channel] ?? record.channel}
@@ -173,6 +183,8 @@ export function AuditLog() {
                   <Table.Td w={110}>
                     {record.problem?.code === "cancelled" ? (
                       <Tag tone="warn">cancelled</Tag>
+                    ) : record.outcome === "succeeded" && record.warnings?.length ? (
+                      <Tag tone="warn">succeeded with warnings</Tag>
                     ) : (
                       <Tag tone={TONES[record.outcome]}>{record.outcome}</Tag>
                     )}

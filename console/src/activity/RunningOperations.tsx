@@ -8,21 +8,13 @@ import { useIsDialogOpen } from "../ui/dialogs";
 import { type Notice, notify } from "../ui/notices";
 import { OperationRow } from "./OperationRow";
 
-/** The fields with which a completed request reports that its work has failed. */
-type Verdict = { ok?: boolean; passed?: boolean; failure?: unknown; failed?: unknown[] };
-
-function outcome({ command, state, problem, result, warnings }: Operation): Notice {
+function outcome({ command, state, problem, failedPart, warnings }: Operation): Notice {
   const title = operationTitle(command);
   if (state === "cancelled") return { text: `${title} was cancelled.` };
-  const { ok, passed, failure, failed }: Verdict = result ?? {};
-  if (problem || ok === false || passed === false || failure || failed?.length) {
-    return {
-      text: `${title} has failed.`,
-      failed: true,
-      warnings: problem ? [problem.message] : [],
-    };
-  }
-  return { text: `${title} has ended.`, warnings };
+  const failure = problem ?? failedPart;
+  return failure
+    ? { text: `${title} has failed.`, failed: true, warnings: [failure.message] }
+    : { text: `${title} has ended.`, warnings };
 }
 
 /** Reports the end of the operations that no action of this tab awaits, as after a reload. */

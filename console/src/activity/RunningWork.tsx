@@ -61,7 +61,7 @@ export function RunningWork() {
             {(unfinished) =>
               running.length + unfinished.length === 0 ? (
                 <Empty title="No action or job is running">
-                  Work that a command or upkeep has started appears in the audit log.
+                  A backup appears here while it runs, whoever has started it.
                 </Empty>
               ) : (
                 <ul className="rows">

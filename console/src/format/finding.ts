@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { Schemas } from "../api/client";
-import { LAYER_PATH, message } from "./message";
+import { LAYER_PATH } from "./message";
 import { sentence } from "./units";
 
 /** Only the codes that do not read well as words. */
 const TITLES: Partial<Record<Schemas["FindingCode"], string>> = {
+  "alert-undelivered": "Alert not delivered",
   "chain-changed": "Changed by another program",
   "chain-near-limit": "Too many layers",
   "definition-withheld": "Parts of the definition withheld",
@@ -35,24 +36,6 @@ const BACKUP_TITLES: typeof TITLES = {
 export function findingTitle({ code, subject, message }: Schemas["AttentionItem"]): string {
   const isBackup = /repo::|\brepository /.test(`${subject} ${message}`);
   return (isBackup && BACKUP_TITLES[code]) || (TITLES[code] ?? sentence(code));
-}
-
-/** What a fix does. It keeps its command only if the console cannot run it. */
-export function fixText({
-  description,
-  command,
-  operationId,
-  arguments: args,
-}: Schemas["Fix"]): string {
-  if (operationId === "setHook" && args.on === "failure")
-    return "Add a hook that reports failures, or let Prometheus scrape the metrics.";
-  const needsCommand = !operationId || description.startsWith("Run this");
-  if (needsCommand || !description.endsWith(`: ${command}`)) return message(description, sentence);
-  const purpose = description
-    .slice(0, -`: ${command}`.length)
-    .replace(/\. List [^.]*$/, "")
-    .replace(/(,? then|, and) run$/, "$1 try again");
-  return message(`${purpose}.`, sentence);
 }
 
 /** True if a warning is about a layer that a finding has reported. */

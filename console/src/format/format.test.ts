@@ -67,14 +67,19 @@ test("settings, places and layers are shown in words, except in a command", () =
   expect(message("It is in repo::usb. Run varve vm restore repo::usb/web")).toBe(
     "It is in repository usb. Run varve vm restore repo::usb/web",
   );
-  expect(brief("/srv/main/layers/0a1b2c3d-11aa-4bcd.qcow2 is missing")).toBe(
+  expect(brief("/srv/main/layers/0a1b2c3d-11aa-4bcd.qcow2 is missing")).toEqual([
     "The layer file 0a1b2c3d is missing",
-  );
+  ]);
 });
 
 test.each([
-  ["End it: varve vm protect a --off. Then retry.", "End it: see Details. Then retry."],
-  ["Run 'varve doctor --fix' as root.", "Run the command under Details as root."],
+  [
+    "End it: varve vm protect a --off. Then retry.",
+    "End it: |varve vm protect a --off|. Then retry.",
+  ],
+  ["Run 'varve doctor --fix' as root.", "Run |varve doctor --fix| as root."],
   ["/srv/varve is full; --keep sets a limit", "/srv/varve is full; “Retention” sets a limit"],
-  ["Run 'varve upkeep' for web--old.", "Run 'varve upkeep' for web--old."],
-])("a brief text has no options: %s", (text, expected) => expect(brief(text)).toBe(expected));
+  ["It is named web--old.", "It is named web--old."],
+])("only the commands of a text have options: %s", (text, expected) =>
+  expect(brief(text).join("|")).toBe(expected),
+);

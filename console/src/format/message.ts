@@ -61,18 +61,21 @@ const OPTION = /(?<![\w-])--([a-z][a-z-]*)/g;
 
 /** A line of authorized_keys, a quoted command, or a command up to the end of its sentence. */
 const COMMAND =
-  /^.*command=".*$|'(?:varve|virsh|systemctl|iptables|qemu-img) [^']*'|(?<![\w/-])(?:varve|virsh|systemctl|iptables|qemu-img) .*?(?=[.,;] |\.?$)/gm;
+  /(^.*command=".*$|'(?:varve|virsh|systemctl|iptables|qemu-img) [^']*'|(?<![\w/-])(?:varve|virsh|systemctl|iptables|qemu-img) .*?(?=[.,;] |\.?$))/m;
 
-/** A text without paths of layers and without options of the command line. */
-export function brief(text: string): string {
-  return text
-    .replace(COMMAND, (line) =>
-      line.match(OPTION) || LAYER_PATH.test(line) ? "the command under Details" : line,
-    )
-    .replace(/: the command under/g, ": see")
-    .replace(OPTION, (_, name: string) => `“${OPTION_LABELS[name] ?? sentence(name)}”`)
-    .replace(new RegExp(LAYER_PATH, "gi"), "the layer file $1")
-    .replace(/^the (?=layer file |command under )/, "The ");
+/**
+ * Prose and commands in turn. The prose has no paths of layers and no options of the command line,
+ * and the commands are unchanged.
+ */
+export function brief(text: string): string[] {
+  return text.split(COMMAND).map((part, index) =>
+    index % 2 === 1
+      ? part.replace(/^'(.*)'$/, "$1")
+      : part
+          .replace(OPTION, (_, name: string) => `“${OPTION_LABELS[name] ?? sentence(name)}”`)
+          .replace(new RegExp(LAYER_PATH, "gi"), "the layer file $1")
+          .replace(/^the (?=layer file )/, "The "),
+  );
 }
 
 /** Like `message`, with local times. Not for a fix, whose command may contain a time. */

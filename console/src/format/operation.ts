@@ -3,6 +3,8 @@ import { sentence } from "./units";
 
 const NAMES: Record<string, string> = {
   addVm: "Register VM",
+  backUpHost: "Extra backup",
+  cancelRun: "Cancel run",
   collectPool: "Release space",
   copyDisk: "Full clone of disk",
   copySnapshot: "Full clone of snapshot",

@@ -5,12 +5,12 @@ import { useState } from "react";
 import { Link } from "wouter";
 import { vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
+import { isActive, operationsQuery } from "../api/operations";
 import { schedulesQuery } from "../api/queries";
 import { findingTitle } from "../format/finding";
 import { place } from "../format/place";
 import { interval, retention } from "../format/policy";
 import { count } from "../format/units";
-import { isPending, useBatch } from "../overview/batch";
 import { DriveRows, isAway } from "../overview/Drives";
 import { domainRows, rowKey, rowName } from "../overview/rows";
 import { hasFinding } from "../overview/verdict";
@@ -92,7 +92,10 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
     .at(-1);
   const [next] = schedules.flatMap((each) => each.next ?? []).sort();
   const every = schedules.find((each) => each.keep === keep)?.every;
-  const busy = useBatch()?.outcomes.some(isPending) && "Wait until the previous run has finished.";
+  const busy =
+    useQuery(operationsQuery).data?.some(
+      (each) => isActive(each) && each.command[0] === "backUpHost",
+    ) && "Wait until the previous run has finished.";
   const others = [...excepted.map((name) => `${name}: left out`), ...skipped];
   const directVms = rule.covered.filter((each) => values(each, "direct").length > 0);
   const pools = poolsInUse(
@@ -138,7 +141,11 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
           label="Last run"
           setting={`${results.filter(({ tone }) => tone === "good").length} of ${count(results.length, "VM")} without problems`}
         >
-          {last && <Time value={last} />}
+          {last && (
+            <Link href="/runs">
+              <Time value={last} />
+            </Link>
+          )}
         </Part>
         <Part
           label="Next run"

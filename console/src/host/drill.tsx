@@ -29,7 +29,7 @@ const reportQuery = queryOptions<Schemas["DrillReport"]>({
 const score = ({ passed, vms }: Schemas["DrillSummary"]) =>
   `${passed} of ${count(vms, "VM")} passed`;
 const hasFailed = ({ outcome }: Schemas["DrilledVm"]) =>
-  outcome === "not-booted" || outcome === "not-restored";
+  outcome !== "booted" && outcome !== "disks-only";
 
 export function DrillDialog(preset: Preset) {
   const source = useHostSource(preset, "drill");
@@ -98,7 +98,9 @@ function DrilledRow({ vm }: { vm: Schemas["DrilledVm"] }) {
     <li>
       <div className="grow">
         <span className="name">{vm.name}</span>{" "}
-        <Tag tone={hasFailed(vm) ? "bad" : "good"}>{vm.outcome.replace("-", " ")}</Tag>
+        <Tag tone={vm.outcome === "not-tested" ? "warn" : hasFailed(vm) ? "bad" : "good"}>
+          {vm.outcome.replace("-", " ")}
+        </Tag>
         {hasFailed(vm) && (
           <div>
             <Brief>{message(`${vm.detail}. ${vm.cure ?? ""}`)}</Brief>

@@ -2,7 +2,6 @@
 import { expect, test } from "vitest";
 import type { Schemas } from "../api/client";
 import type { Row } from "../overview/rows";
-import { alertFields, alertRequest, alertTarget, LOCAL_MAIL } from "./alertHook";
 import { poolsInUse, resultOf } from "./result";
 import { inWords, ruleCommand, ruleRequest, SYSTEM_LIBVIRT, settingsOf } from "./rule";
 
@@ -24,24 +23,6 @@ test.each([
 ])("an edit of the rule sends only its changes: %j", (changes, options) => {
   const request = ruleRequest(SYSTEM_LIBVIRT, stored, { ...stored, ...changes });
   expect(ruleCommand(request)).toBe(`varve vm protect --all ${options}`);
-});
-
-test("the recipient is read back from a hook, unless its command was edited", () => {
-  for (const recipient of ["ops+vm@example.org", "https://example.org/hook"])
-    expect(alertFields(alertTarget(recipient, LOCAL_MAIL))).toEqual({
-      recipient,
-      server: LOCAL_MAIL,
-    });
-  const { command } = alertTarget("ops@example.org", LOCAL_MAIL);
-  expect(alertFields({ command: `${command} --netrc` }).recipient).toBe("");
-});
-
-test("a new recipient keeps the hook's pattern and time-out", () => {
-  const request = alertRequest("ops@example.org", LOCAL_MAIL, {
-    match: "web",
-    timeoutSeconds: 300,
-  });
-  expect(request).toMatchObject({ match: "web", timeout: "300s" });
 });
 
 test("the plan states the retention at the destinations", () => {

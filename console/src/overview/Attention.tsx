@@ -6,12 +6,13 @@ import { Link } from "wouter";
 import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
 import { repositoryUrl } from "../backup/repositoryDialogs";
-import { findingTitle, fixText } from "../format/finding";
+import { findingTitle } from "../format/finding";
 import { problemText } from "../format/message";
 import { place, repositoryOf } from "../format/place";
 import { Brief, Details } from "../ui/Details";
 import { Card, Tag, type Tone } from "../ui/page";
 import { FixButton } from "./FixButton";
+import { FixText } from "./FixText";
 import { worstFirst } from "./verdict";
 
 type Item = Schemas["AttentionItem"];
@@ -66,13 +67,13 @@ export function Attention({ items }: { items: Item[] }) {
                     <div className="small">VMs: {vmsOf(item).join(", ")}</div>
                   )}
                   <div className="muted small">
-                    <Brief>{fixText(item.fix)}</Brief>
+                    <FixText fix={item.fix} />
                   </div>
                   {item.alternatives.length > 0 && (
                     <Details label="Other fixes">
                       {item.alternatives.map((fix) => (
                         <div key={fix.description}>
-                          {fixText(fix)} <FixButton item={item} fix={fix} />
+                          <FixText fix={fix} /> <FixButton item={item} fix={fix} />
                         </div>
                       ))}
                     </Details>

@@ -5,7 +5,6 @@ import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { longFetch } from "../api/operations";
 import { STATIC } from "../api/queries";
 import { transport } from "../api/transport";
-import { fixText } from "../format/finding";
 import { message } from "../format/message";
 import { place } from "../format/place";
 import { WithheldItems } from "../protection/Withheld";
@@ -13,6 +12,7 @@ import { ActionDialog } from "../ui/ActionDialog";
 import { Brief } from "../ui/Details";
 import { usePlan } from "../ui/plan";
 import { Note } from "../ui/states";
+import { FixText } from "./FixText";
 import type { Contract, fixRequest } from "./fixRequest";
 
 async function outcome<T>(pending: Promise<Response>) {
@@ -77,7 +77,9 @@ export function FixDialog({ item, fix, request: { url, method, body } }: Props) 
       <div>
         <Brief>{message(item.message)}</Brief>
       </div>
-      <Note tone={fix.discards ? "warn" : "info"}>{fixText(fix)}</Note>
+      <Note tone={fix.discards ? "warn" : "info"}>
+        <FixText fix={fix} />
+      </Note>
     </ActionDialog>
   );
 }

@@ -107,7 +107,7 @@ export function OverviewPage() {
   const replicas = useLocalReplicas();
   const all = query.data?.rows ?? [];
   const isAdmin = !useRoleBlock("admin");
-  const { domains, rules, verdicts, complete, ...state } = useHostState(query.data);
+  const { domains, rules, complete, ...state } = useHostState(query.data);
   const rows = state.rows.filter(
     (row) => row.kind !== "disk" || !(replicas.loading || replicas.disks.has(row.name)),
   );
@@ -137,7 +137,9 @@ export function OverviewPage() {
       <Loaded query={query}>
         {(overview) => (
           <>
-            <VerdictBanner verdicts={verdicts} />
+            {overview.verdict && (rows.length > 0 || overview.verdict.level === "problem") && (
+              <VerdictBanner verdict={overview.verdict} />
+            )}
             <Warnings
               of={overview.warnings?.filter((each) => !repeats(each, overview.attention))}
             />

@@ -1,20 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 import { IconAlertCircle, IconAlertTriangle, IconCircleCheck } from "@tabler/icons-react";
-import type { Verdict } from "./verdict";
+import type { Schemas } from "../api/client";
+import { message } from "../format/message";
+import { rowName } from "./rows";
 
-const ICONS = { bad: IconAlertCircle, warn: IconAlertTriangle, good: IconCircleCheck };
+const LEVELS = {
+  problem: ["bad", IconAlertCircle],
+  warning: ["warn", IconAlertTriangle],
+  ok: ["good", IconCircleCheck],
+} as const;
+const NAMED = 10;
 
-export function VerdictBanner({ verdicts: [worst, ...others] }: { verdicts: Verdict[] }) {
-  if (!worst) return null;
-  const Icon = ICONS[worst.tone];
+function Names({ label, names }: { label: string; names: string[] }) {
+  if (names.length === 0) return null;
+  const shown = names.slice(0, NAMED).map((name) => rowName({ name }));
   return (
-    <section className="note verdict" data-tone={worst.tone} aria-label="Verdict">
+    <div>
+      {label}: {shown.join(", ")}
+      {names.length > NAMED && ` and ${names.length - NAMED} more`}
+    </div>
+  );
+}
+
+/** The first line of `varve status`. */
+export function VerdictBanner({ verdict }: { verdict: Schemas["Verdict"] }) {
+  const [tone, Icon] = LEVELS[verdict.level];
+  return (
+    <section className="note verdict" data-tone={tone} aria-label="Verdict">
       <Icon size={26} aria-hidden />
       <div className="grow">
-        <strong>{worst.text}</strong>
-        {others.map(({ text }) => (
-          <div key={text}>{text}</div>
-        ))}
+        <strong>{message(verdict.text)}</strong>
+        <Names label="Snapshots only" names={verdict.snapshotsOnly} />
+        <Names label="Not protected" names={verdict.notProtected} />
       </div>
     </section>
   );

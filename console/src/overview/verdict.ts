@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { Schemas } from "../api/client";
 import { findingTitle } from "../format/finding";
-import { count } from "../format/units";
-import { exposure, isUnprotected, type Row, rowName } from "./rows";
+import type { Row } from "./rows";
 
 type Item = Schemas["AttentionItem"];
 
-export type Verdict = { tone: "bad" | "warn" | "good"; text: string };
-
 const LOSSES: Item["code"][] = ["disk-damaged", "disk-deleted", "domain-missing", "firmware-lost"];
-const NAMED = 3;
 
 const isLoss = ({ urgent, code }: Item) => urgent && LOSSES.includes(code);
 const severity = (item: Item) => Number(item.urgent) + Number(isLoss(item));
@@ -34,39 +30,4 @@ export const hasFinding = (row: Row, items: Item[], code: Item["code"]) =>
 export function trouble(row: Row, items: Item[]): string | undefined {
   const [item] = worstFirst(items.filter((each) => each.urgent && concerns(each, row)));
   return item ? findingTitle(item) : row.problem ? "Unavailable" : undefined;
-}
-
-function listed(names: string[]): string {
-  const rest = names.length - NAMED;
-  return names.slice(0, NAMED).join(", ") + (rest > 0 ? ` and ${rest} more` : "");
-}
-
-/**
- * What is wrong with the host, worst first, or else that all is well. Empty if there is nothing to judge.
- *
- * @param complete false while `rows` may lack domains or their exceptions
- */
-export function verdicts(rows: Row[], items: Item[], complete: boolean): Verdict[] {
-  const vms = rows.filter(({ kind }) => kind !== "disk");
-  const lost = vms.filter((row) => isLost(row, items));
-  const intact = vms.filter((row) => !row.excepted && !lost.includes(row));
-  const problems = items.filter((item) => item.urgent && !lost.some((row) => concerns(item, row)));
-  const found: Verdict[] = [];
-  function add(tone: Verdict["tone"], some: Row[], state: string) {
-    const text = `${count(some.length, "VM is", "VMs are")} ${state}: ${listed(some.map(rowName))}`;
-    if (some.length > 0) found.push({ tone, text });
-  }
-
-  add("bad", lost, "damaged or missing");
-  if (problems.length > 0) {
-    const titles = listed([...new Set(worstFirst(problems).map(findingTitle))]);
-    found.push({ tone: "bad", text: `${count(problems.length, "problem")}: ${titles}` });
-  }
-  if (!complete) return found;
-  add("warn", intact.filter(isUnprotected), "not protected");
-  add("warn", intact.filter(exposure), "not backed up to other storage");
-  if (found.length > 0 || intact.length === 0) return found;
-  return [
-    { tone: "good", text: `No problems: ${count(intact.length, "VM is", "VMs are")} protected` },
-  ];
 }

@@ -12,10 +12,13 @@ import { Card, Tag } from "../ui/page";
 import { useFlag, useText } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
 
+import { ADDRESSES, useMail } from "./mail";
+
 type HookEvent = Schemas["HookEvent"];
 
 const EVENTS: Record<HookEvent, string> = {
   failure: "When something fails",
+  report: "After each night, with its report",
   resolved: "When a problem is resolved",
   "upkeep-ok": "After each upkeep without problems",
   "before-snapshot": "Before a scheduled snapshot",
@@ -27,12 +30,18 @@ const isEvent = (text: string): text is HookEvent => text in EVENTS;
 function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
   const [name, nameInput] = useText(hook?.name);
   const [chosen, eventInput] = useText(hook?.on ?? "failure");
-  const [target, targetInput] = useText(hook?.command ?? hook?.url ?? "");
+  const [target, targetInput] = useText(
+    hook?.command ?? hook?.url ?? hook?.mail?.to.join(", ") ?? "",
+  );
   const [pattern, matchInput] = useText(hook?.match ?? "");
   const [timeout, timeoutInput] = useText(hook && `${hook.timeoutSeconds}s`);
   const [wanted, requiredInput] = useFlag(hook?.required);
   const on = isEvent(chosen) ? chosen : "failure";
-  const match = on === "upkeep-ok" ? "" : pattern;
+  const hasPattern = on !== "upkeep-ok" && on !== "report";
+  const match = hasPattern ? pattern : "";
+  const mail = useMail(hook?.mail);
+  const isMail =
+    ADDRESSES.test(target) || (Boolean(hook?.mail) && target === hook?.mail?.to.join(", "));
   const required = wanted && on === "before-snapshot";
   const isUrl = /^https?:\/\//.test(target);
   // An input would join the lines of a script.
@@ -43,7 +52,7 @@ function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
       required,
       match: match || undefined,
       timeout: timeout || undefined,
-      ...(isUrl ? { url: target } : { command: target }),
+      ...(isMail ? mail.body(target) : isUrl ? { url: target } : { command: target }),
     };
     const { warnings } = await result(
       api.PUT("/hooks/{name}", { params: { path: { name } }, body }),
@@ -58,7 +67,7 @@ function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
         "hook set",
         name || "NAME",
         ["--on", on],
-        option(isUrl ? "--url" : "--command", target),
+        isMail ? mail.options(target) : option(isUrl ? "--url" : "--command", target),
         option("--match", match),
         option("--timeout", timeout),
         required && "--required",
@@ -82,13 +91,14 @@ function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
         {...eventInput}
       />
       <TargetInput
-        label="Command or URL"
-        description="A shell command on the server, or a URL that receives the event as JSON."
+        label="Email address, command or URL"
+        description="Addresses with commas, a shell command on the server, or a URL that receives the event as JSON."
         required
         name="command"
         {...targetInput}
       />
-      {on !== "upkeep-ok" && (
+      {isMail && mail.fields}
+      {hasPattern && (
         <TextInput
           label="Only for"
           description="The name of a VM, disk or pool, or a pattern such as web-*."
@@ -137,7 +147,11 @@ function HookRow({ hook }: { hook: Schemas["Hook"] }) {
         <span className="name">{name}</span> <Tag>{EVENTS[hook.on]}</Tag>{" "}
         {hook.required && <Tag tone="info">required</Tag>}
         <div>
-          <code>{hook.command ?? hook.url}</code>
+          {hook.mail ? (
+            `Mail to ${hook.mail.to.join(", ")} through ${hook.mail.server}`
+          ) : (
+            <code>{hook.command ?? hook.url}</code>
+          )}
         </div>
         <div className="muted small">
           For {hook.match ?? "everything"} · time-out {span(hook.timeoutSeconds * 1000)}

@@ -12,6 +12,8 @@ import { MenuBadge } from "../cockpit/MenuBadge";
 import { Unreachable } from "../cockpit/Unreachable";
 import { OverviewPage } from "../overview/OverviewPage";
 import { ProtectionPage } from "../protection/ProtectionPage";
+import { RunPage } from "../runs/RunPage";
+import { RunsPage } from "../runs/RunsPage";
 import { SettingsPage } from "../settings/SettingsPage";
 import { DiskPage } from "../subject/DiskPage";
 import { VmPage } from "../subject/VmPage";
@@ -52,6 +54,8 @@ export function App() {
         <Route path="/backups/:repository?">
           {({ repository }) => <BackupsPage repository={repository} />}
         </Route>
+        <Route path="/runs" component={RunsPage} />
+        <Route path="/runs/:id">{({ id }) => <RunPage key={id} id={id} />}</Route>
         <Route path="/cluster" component={ClusterPage} />
         <Route path="/activity" component={ActivityPage} />
         <Route path="/settings/:tab?">{({ tab }) => <SettingsPage tab={tab} />}</Route>

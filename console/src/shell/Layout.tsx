@@ -27,6 +27,7 @@ const SECTIONS: [href: string, text: string][] = [
   ["/", "Overview"],
   ["/protection", "Protection"],
   ["/backups", "Backups"],
+  ["/runs", "Runs"],
   ["/cluster", "Cluster"],
   ["/activity", "Activity"],
   ["/settings", "Settings"],

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { ReactNode } from "react";
-import { brief } from "../format/message";
+import { brief, LAYER_PATH } from "../format/message";
 
 /** Content that is hidden until the user opens it, or until one of its fields is invalid. */
 export function Details({ label, children }: { label: string; children: ReactNode }) {
@@ -17,13 +17,16 @@ export function Details({ label, children }: { label: string; children: ReactNod
   );
 }
 
-/** Moves the options and layer paths of a text into details. Other content is unchanged. */
+/** Marks the commands in a text, and moves its layer paths into details. Other content is unchanged. */
 export function Brief({ children }: { children: ReactNode }) {
-  if (typeof children !== "string" || brief(children) === children) return children;
+  if (typeof children !== "string") return children;
   return (
     <>
-      {brief(children)}
-      <Details label="Details">{children}</Details>
+      {brief(children).map((part, index) =>
+        // biome-ignore lint/suspicious/noArrayIndexKey: the parts have no other identity
+        index % 2 === 1 ? <code key={index}>{part}</code> : part,
+      )}
+      {LAYER_PATH.test(children) && <Details label="Details">{children}</Details>}
     </>
   );
 }

@@ -82,6 +82,10 @@ open module io.varve.api {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
+  exports io.varve.api.run to
+      io.varve.cli,
+      io.varve.ops,
+      io.varve.server;
   exports io.varve.api.schedule to
       io.varve.cli,
       io.varve.ops,

@@ -11,6 +11,7 @@ module io.varve.ops {
   requires apache.mime4j.core;
   requires io.varve.backup;
   requires io.varve.nbd;
+  requires jakarta.mail;
   requires org.yaml.snakeyaml;
   requires transitive tools.jackson.databind;
 
@@ -60,6 +61,9 @@ module io.varve.ops {
   exports io.varve.ops.pool to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.ops.run to
+      io.varve.cli,
+      io.varve.server;
   exports io.varve.ops.snapshot to
       io.varve.cli;
   exports io.varve.ops.sharing to
@@ -85,6 +89,8 @@ module io.varve.ops {
   opens io.varve.ops.hook to
       tools.jackson.databind;
   opens io.varve.ops.protection to
+      tools.jackson.databind;
+  opens io.varve.ops.run to
       tools.jackson.databind;
   opens io.varve.ops.sharing to
       tools.jackson.databind;

@@ -61,6 +61,9 @@ public interface OperationContext {
   /// @throws java.util.concurrent.CancellationException if the request was cancelled
   void progress(String phase, long doneBytes, long totalBytes);
 
+  /// Receives what the request does for each VM.
+  RunLog run();
+
   /// Adds a warning to the response.
   void warn(String message);
 

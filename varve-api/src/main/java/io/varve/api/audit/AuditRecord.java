@@ -24,8 +24,9 @@ public record AuditRecord(
     Outcome outcome,
     @Doc("The fields of the request, if the caller may read them. Long ones are shortened.")
         @Nullable Object request,
-    @Nullable Problem problem) {
-
+    @Doc("Also if the result has a failed part.") @Nullable Problem problem,
+    @Doc("What it has left out, or done differently.") @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        List<String> warnings) {
   public enum Outcome {
     STARTED,
     SUCCEEDED,

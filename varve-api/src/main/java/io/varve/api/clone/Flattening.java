@@ -3,6 +3,8 @@ package io.varve.api.clone;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import io.varve.api.job.Job;
 import java.util.List;
 import java.util.UUID;
@@ -18,4 +20,10 @@ public record Flattening(
     @Doc("The job that does it; null for a dry run.") @Nullable UUID job,
     @Doc("The jobs that were run or queued, in their current state.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
-        List<Job> jobResults) {}
+        List<Job> jobResults)
+    implements Judged {
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    return Job.failures(jobResults.stream());
+  }
+}

@@ -2,6 +2,7 @@
 package io.varve.api.disk;
 
 import io.varve.api.Doc;
+import io.varve.api.Judged;
 import io.varve.api.Problem;
 import io.varve.api.job.Job;
 import java.util.List;
@@ -19,4 +20,10 @@ public record DeletionReport(
     @Doc(
             "Space of their layers that processes still have open. Null if unknown;"
                 + " `freedBytes` may then include it.")
-        @Nullable Long heldBytes) {}
+        @Nullable Long heldBytes)
+    implements Judged {
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    return failure;
+  }
+}

@@ -6,7 +6,7 @@ import io.varve.api.Secret;
 import org.jspecify.annotations.Nullable;
 
 @Secret
-@Doc("A command or webhook.")
+@Doc("A command, a webhook or a mail.")
 public record Hook(
     String name,
     HookEvent on,
@@ -14,4 +14,5 @@ public record Hook(
     @Nullable String command,
     @Nullable String url,
     long timeoutSeconds,
-    @Doc("No snapshot is taken if it fails.") boolean required) {}
+    @Doc("No snapshot is taken if it fails.") boolean required,
+    @Nullable MailTarget mail) {}

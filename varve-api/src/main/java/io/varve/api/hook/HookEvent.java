@@ -14,5 +14,7 @@ public enum HookEvent {
   /// When an urgent finding has gone.
   RESOLVED,
   /// When an upkeep of all pools ends without a failure or an urgent finding.
-  UPKEEP_OK
+  UPKEEP_OK,
+  /// Once a night, after its backups, with the result of each VM.
+  REPORT
 }

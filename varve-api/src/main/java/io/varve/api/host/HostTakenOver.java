@@ -2,6 +2,8 @@
 package io.varve.api.host;
 
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -11,7 +13,11 @@ public record HostTakenOver(
     @Doc("The host that has its disks now.") String by,
     @Doc("The fencing steps that succeeded.") List<String> fencing,
     List<Disk> disks,
-    List<Vm> vms) {
+    List<Vm> vms)
+    implements Judged {
+  /// The problem of a VM that need not be defined on another host.
+  public static final String NO_DEFINITION = "it has no persistent libvirt definition";
+
   public record Disk(
       @Doc("Its address.") String disk,
       @Doc("It was served, and this host exports it now.") boolean served) {}
@@ -22,4 +28,14 @@ public record HostTakenOver(
       boolean started,
       @Doc("Why it is not defined, or failed to start.") @Nullable String problem,
       @Doc("Its new host; null if it has none.") @Nullable String host) {}
+
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    boolean restart = request instanceof TakeOverHost asked && asked.restart();
+    return Judged.failures(
+        vms.stream()
+            .filter(vm -> vm.problem != null)
+            .filter(vm -> restart || (!vm.defined && !NO_DEFINITION.equals(vm.problem)))
+            .map(vm -> vm.name + ": " + vm.problem));
+  }
 }

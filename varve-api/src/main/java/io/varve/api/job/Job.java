@@ -2,8 +2,11 @@
 package io.varve.api.job;
 
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import java.time.Instant;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 @Doc("A unit of background work. It is stored in its pool and survives a restart.")
@@ -37,5 +40,13 @@ public record Job(
   /// The prefix of the id that tables show.
   public String shortId() {
     return id.toString().substring(0, 8);
+  }
+
+  /// Null unless one of these jobs has failed.
+  public static @Nullable Problem failures(Stream<Job> jobs) {
+    return Judged.failures(
+        jobs.filter(job -> job.state == JobState.FAILED)
+            .map(job ->
+                "job %s of %s has failed: %s".formatted(job.shortId(), job.subject, job.reason)));
   }
 }

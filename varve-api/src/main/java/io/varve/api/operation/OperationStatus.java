@@ -21,6 +21,8 @@ public record OperationStatus(
     @Nullable Instant ended,
     @Doc("The response of the request, if the state is `done`.") @Nullable Object result,
     @Nullable Failure problem,
+    @Doc("If the state is `done`: the part of the result that has failed.")
+        @Nullable Failure failedPart,
     List<String> warnings) {
 
   @Doc("`interrupted`: the server stopped, and the request may or may not have taken effect.")

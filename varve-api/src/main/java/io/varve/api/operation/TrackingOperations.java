@@ -7,7 +7,7 @@ import io.varve.api.Placement;
 import java.util.List;
 
 /// The operations on requests that the server tracks. A caller sees only its own, unless it is an
-/// administrator.
+/// administrator. It also sees the active runs that it may see, whichever process has them.
 public final class TrackingOperations {
   private static final String ONE = "/operations/{operation}";
 

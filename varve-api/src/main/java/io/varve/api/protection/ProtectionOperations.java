@@ -42,6 +42,12 @@ public final class ProtectionOperations {
           .runs(Placement.LOCAL)
           .returns(HostProtection.class);
 
+  public static final Operation<BackUpHost, HostBackup> BACK_UP_HOST =
+      Operation.post("backUpHost", "/host-backups", BackUpHost.class)
+          .requires(Permission.ADMINISTER, "Backs up all VMs of the rule for all domains now")
+          .runs(Placement.LOCAL)
+          .returns(HostBackup.class);
+
   public static final Operation<ShowPolicy, VmPolicy> SHOW_POLICY =
       Operation.get("showPolicy", "/protections/{vm}", ShowPolicy.class)
           .requires(Permission.ADMINISTER, "Shows the settings of a VM's protection")

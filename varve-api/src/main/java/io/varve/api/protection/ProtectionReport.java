@@ -2,7 +2,11 @@
 package io.varve.api.protection;
 
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 @Doc("What was done to protect a VM, or would be.")
 public record ProtectionReport(
@@ -14,4 +18,19 @@ public record ProtectionReport(
     @Doc("For a new ssh destination: the lines for `~/.ssh/authorized_keys` there.")
         List<String> authorizedKeys,
     @Doc("The settings that change, if the VM was already protected.") List<SettingChange> changes,
-    @Doc("What each new retention deletes.") List<RetentionEffect> retention) {}
+    @Doc("What each new retention deletes.") List<RetentionEffect> retention)
+    implements Judged {
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    return ok
+        ? null
+        : Judged.failedIf(
+            true,
+            vm
+                + ": "
+                + steps.stream()
+                    .flatMap(step -> Stream.ofNullable(step.problem()))
+                    .findFirst()
+                    .orElse("a step has failed"));
+  }
+}

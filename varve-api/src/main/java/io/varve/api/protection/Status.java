@@ -9,6 +9,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.Drive;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
+import io.varve.api.system.Verdict;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -32,4 +33,5 @@ public record Status(
     @Doc(
             "The repositories that this host has written to; empty for a caller who is limited to"
                 + " pools.")
-        List<RepositoryVerification> verifications) {}
+        List<RepositoryVerification> verifications,
+    Verdict verdict) {}

@@ -7,4 +7,5 @@ import io.varve.api.Doc;
 public record AcceptRestore(
     @Doc("The repository or the pool of replicas, as the restore named it. It is not opened.")
         String source,
-    @Doc("Only return the differences.") boolean dryRun) {}
+    @Doc("Only return the differences.") boolean dryRun,
+    @Doc("Accept the failure of the last drill from the source instead.") boolean drill) {}

@@ -12,5 +12,7 @@ public enum DrillOutcome {
   /// Its disks were restored, but it could not start or did not boot in time.
   NOT_BOOTED,
   /// Its disks could not be restored.
-  NOT_RESTORED
+  NOT_RESTORED,
+  /// It was restored and started. Its definition has no guest agent, and the drill had no pattern.
+  NOT_TESTED
 }

@@ -2,7 +2,10 @@
 package io.varve.api.recovery;
 
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 @Doc("What the restore of a host has done, or would do.")
 public record RestoredHost(
@@ -16,4 +19,10 @@ public record RestoredHost(
     @Doc(
             "The commands that set the old hooks. `...` stands for what is not stored, because it"
                 + " may be secret.")
-        List<String> hooks) {}
+        List<String> hooks)
+    implements Judged {
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    return Judged.failedIf(!ok, "a step of the restore from %s has failed".formatted(source));
+  }
+}

@@ -121,6 +121,9 @@ public enum FindingCode {
   DISK_UNCOVERED(AttentionKind.VM_PROBLEM),
   /// The latest boot test failed.
   BOOT_TEST_FAILED(AttentionKind.VM_PROBLEM),
+  /// The last drill from a source failed. Advice if its only VMs that did not pass have no way to
+  /// signal a boot.
+  DRILL_FAILED(AttentionKind.VM_PROBLEM),
   /// This host differs from what a restore was asked for: a VM, its protection, a network, a
   /// storage pool or the rule. Advice while the restore is running.
   RESTORE_INCOMPLETE(AttentionKind.VM_PROBLEM),
@@ -130,7 +133,10 @@ public enum FindingCode {
   START_UNGUARDED(AttentionKind.VM_PROBLEM),
   /// Something could not be read, so its state is unknown.
   NOT_CHECKED(AttentionKind.MONITORING),
-  /// Advice: no hook or scrape would report a problem.
+  /// A failure hook has yet to get an alert. Each upkeep tries again.
+  ALERT_UNDELIVERED(AttentionKind.MONITORING),
+  /// Advice: no hook or scrape would report a problem. A hook whose last call has failed does not
+  /// count.
   NOBODY_NOTIFIED(AttentionKind.MONITORING),
   /// Advice: a chain is deeper than the pool allows, or has reached half of the limit of libvirt or
   /// QEMU.

@@ -12,4 +12,5 @@ public record Fix(
     @Doc("The fields of that operation's request. Commas separate the values of a list.")
         Map<String, String> arguments,
     @Doc("The same as a shell command, with which the description ends.") @Nullable String command,
-    @Doc("What it discards; null for nothing.") @Nullable String discards) {}
+    @Doc("What it discards; null for nothing.") @Nullable String discards,
+    @Doc("What it does, as sentences that need no command.") String purpose) {}

@@ -17,4 +17,5 @@ public record Overview(
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Integer total,
     @Doc("The host name of the server.") @Nullable String host,
-    @Doc("The destinations that may be away.") List<Drive> drives) {}
+    @Doc("The destinations that may be away.") List<Drive> drives,
+    @Doc("Null if the request selects only some rows.") @Nullable Verdict verdict) {}

@@ -3,6 +3,8 @@ package io.varve.api.vm;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import io.varve.api.job.Job;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -16,9 +18,22 @@ public record ClonedVms(
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         List<Job> jobResults,
     @Doc("Present if `adopt` has moved disks.") @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable DomainAdoption adoption) {
+        @Nullable DomainAdoption adoption)
+    implements Judged {
 
   public ClonedVms withAdoption(@Nullable DomainAdoption value) {
     return new ClonedVms(clones, shared, jobResults, value);
+  }
+
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    boolean start =
+        (request instanceof CloneVm one && one.start())
+            || (request instanceof CloneVmGroup group && group.start());
+    return Judged.failures(
+        clones.stream()
+            .filter(clone -> clone.incomplete() || (start && !clone.started()))
+            .map(clone ->
+                clone.name() + (clone.incomplete() ? " is incomplete" : " was not started")));
   }
 }

@@ -4,6 +4,8 @@ package io.varve.api.vm;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import io.varve.api.disk.DeletionReport;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -21,4 +23,10 @@ public record VmDeletion(
             "True if the VM's disks stay in place, and only their mirrors are affected; otherwise"
                 + " absent.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean mirrored) {}
+        @Nullable Boolean mirrored)
+    implements Judged {
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    return report.failure();
+  }
+}

@@ -95,7 +95,7 @@ final class AuditAction extends Action {
     Problem problem = record.problem();
     String word = Enums.word(record.outcome());
     if (problem == null) {
-      return word;
+      return record.warnings().isEmpty() ? word : word + " with warnings";
     }
     return problem.code().equals("cancelled") ? "cancelled" : word + ": " + problem.code();
   }

@@ -11,11 +11,15 @@ import io.varve.api.backup.CreatedBackups;
 import io.varve.api.backup.DeleteBackup;
 import io.varve.api.backup.ListBackups;
 import io.varve.api.backup.StoredBackup;
+import io.varve.api.protection.BackUpHost;
+import io.varve.api.protection.HostBackup;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Count;
+import io.varve.ops.run.RunText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,6 +42,7 @@ import picocli.CommandLine.Parameters;
     footer = {"  varve backup create shop offsite", "  varve backup list offsite"},
     subcommands = {
       BackupGroup.Create.class,
+      BackupGroup.Now.class,
       BackupGroup.Listing.class,
       BackupGroup.Check.class,
       BackupGroup.Delete.class
@@ -49,9 +54,6 @@ final class BackupGroup {
 
   private static void report(Session session, List<String> problems) {
     problems.forEach(problem -> session.note("! " + problem));
-    if (!problems.isEmpty()) {
-      session.exitWith(ExitCode.ERROR);
-    }
   }
 
   @Command(
@@ -141,6 +143,27 @@ final class BackupGroup {
   }
 
   @Command(
+      name = "now",
+      description = {
+        "Backs up all VMs of the rule for all domains now, whether or not they are due.",
+        "Each goes to all its destinations that are connected. A VM without any gets a snapshot,"
+            + " which expires after 7 days. The schedules are not changed."
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve backup now")
+  static final class Now extends Action {
+    @Override
+    void run(Session session) {
+      HostBackup result = session.call(ProtectionOperations.BACK_UP_HOST, new BackUpHost(null));
+      RunsAction.answer(
+          session,
+          result,
+          List.of("run %.8s: %s".formatted(result.run(), RunText.result(result.vms()))),
+          result.vms());
+    }
+  }
+
+  @Command(
       name = "list",
       aliases = "ls",
       description = "Lists the backups in a repository.",
@@ -183,6 +206,9 @@ final class BackupGroup {
       }
       session.answer(listing, table, "no backups");
       report(session, listing.problems());
+      if (!listing.problems().isEmpty()) {
+        session.exitWith(ExitCode.ERROR);
+      }
     }
   }
 

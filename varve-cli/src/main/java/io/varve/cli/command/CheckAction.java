@@ -45,13 +45,6 @@ final class CheckAction extends Action {
     List<String> lines = new ArrayList<>(lines(session, check));
     lines.addAll(check.problems());
     session.answer(check, lines);
-    session.exitWith(
-        switch (check.verdict()) {
-          case CLEAN -> 0;
-          case FAILED -> 1;
-          case CORRUPT -> 2;
-          case LEAKS -> 3;
-        });
   }
 
   private static List<String> lines(Session session, DiskCheck check) {

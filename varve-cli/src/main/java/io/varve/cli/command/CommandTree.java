@@ -55,6 +55,7 @@ public final class CommandTree {
     commands.put("repo", RepoGroup::new);
     commands.put("backup", BackupGroup::new);
     commands.put("upkeep", UpkeepAction::new);
+    commands.put("runs", RunsAction::new);
     commands.put("hook", HookGroup::new);
     commands.put("job", JobGroup::new);
     commands.put("where", WhereAction::new);

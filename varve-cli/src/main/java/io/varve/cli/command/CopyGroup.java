@@ -14,7 +14,6 @@ import io.varve.api.copy.SendDisks;
 import io.varve.api.copy.Transfer;
 import io.varve.api.copy.Transfers;
 import io.varve.api.copy.UnreadablePool;
-import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
@@ -163,9 +162,6 @@ final class CopyGroup {
       }
       session.answer(result, lines);
       VmText.warnings(session, result.warnings());
-      if (!result.failed().isEmpty()) {
-        session.exitWith(ExitCode.ERROR);
-      }
     }
   }
 

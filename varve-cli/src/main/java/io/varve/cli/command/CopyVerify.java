@@ -5,7 +5,6 @@ import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.ReplicaComparison;
 import io.varve.api.copy.ReplicaComparisons;
 import io.varve.api.copy.VerifyReplicas;
-import io.varve.cli.ExitCode;
 import io.varve.ops.CopyKind;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,6 +66,5 @@ final class CopyVerify extends Action {
       }
     }
     session.answer(result, lines.isEmpty() ? List.of(what + " has no disks") : lines);
-    session.exitWith(result.ok() ? ExitCode.OK : ExitCode.ERROR);
   }
 }

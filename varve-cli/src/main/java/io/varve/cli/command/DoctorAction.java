@@ -9,7 +9,6 @@ import io.varve.api.doctor.FindingKind;
 import io.varve.api.doctor.PoolFindings;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
-import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.engine.model.Count;
 import io.varve.ops.Enums;
@@ -82,11 +81,6 @@ final class DoctorAction extends Action {
     FindingText.print(
         session, result.findings().stream().filter(item -> !isListed(item, result)).toList());
     VmText.warnings(session, result.warnings());
-    if (result.pools().stream().anyMatch(pool -> pool.forPeople() > 0)) {
-      session.exitWith(ExitCode.FOR_PEOPLE);
-    } else if (result.pools().stream().anyMatch(pool -> pool.mendable() > 0)) {
-      session.exitWith(ExitCode.MENDABLE);
-    }
   }
 
   /// True for a pool that is not there, which its own report states already.

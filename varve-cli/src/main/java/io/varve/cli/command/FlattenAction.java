@@ -4,8 +4,6 @@ package io.varve.cli.command;
 import io.varve.api.clone.CloneOperations;
 import io.varve.api.clone.FlattenClone;
 import io.varve.api.clone.Flattening;
-import io.varve.api.job.JobState;
-import io.varve.cli.ExitCode;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
 import java.util.ArrayList;
@@ -57,11 +55,6 @@ final class FlattenAction extends Action {
   /// Prints the flattening of each disk, and fails if a job has.
   static void answer(Session session, Record result, List<Flattening> disks) {
     session.answer(result, disks.stream().flatMap(disk -> lines(session, disk).stream()).toList());
-    if (disks.stream()
-        .flatMap(disk -> disk.jobResults().stream())
-        .anyMatch(job -> job.state() == JobState.FAILED)) {
-      session.exitWith(ExitCode.ERROR);
-    }
   }
 
   private static List<String> lines(Session session, Flattening result) {

@@ -45,7 +45,7 @@ final class Help {
           new Task("VMs", List.of("status", "vm", "console")),
           new Task(
               "Protection",
-              List.of("schedule", "replica", "repo", "backup", "scrub", "upkeep", "hook")),
+              List.of("schedule", "replica", "repo", "backup", "scrub", "upkeep", "runs", "hook")),
           new Task("Storage", List.of("pool", "disk", "snapshot", "clone", "job")),
           new Task("Servers", List.of("serve", "attach", "detach", "token", "cluster", "host")),
           new Task(

@@ -10,6 +10,9 @@ import io.varve.api.hook.SetHook;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.ops.Enums;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -22,7 +25,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "hook",
     description = {
-      "Runs commands or webhooks around scheduled snapshots, and on failures.",
+      "Sends mail, or runs commands or webhooks: nightly reports, failures, snapshots.",
       "Hooks belong to this home, or to its cluster, and are never stored in a pool.",
     },
     footerHeading = "%nExample:%n",
@@ -43,15 +46,17 @@ final class HookGroup {
             + " or backup takes. The after hook also runs if the snapshot failed. failure runs when"
             + " upkeep ends with a problem of 'varve status' or a scrub finds damage, and once a"
             + " day while that persists. resolved runs when such a problem has gone, and upkeep-ok"
-            + " after each upkeep without one.",
+            + " after each upkeep without one. report runs once a night, with the result of each"
+            + " VM.",
         "",
         "A webhook gets the event as a JSON POST. A command gets the same JSON on standard input,"
-            + " and the variables VARVE_HOOK_EVENT, _HOST, _VM, _DISKS, _SNAPSHOT, _RESULT and"
-            + " _TEXT.",
+            + " and the variables VARVE_HOOK_EVENT, _HOST, _VM, _DISKS, _SNAPSHOT, _RESULT,"
+            + " _SUMMARY and _TEXT.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve hook set syslog --on failure --command 'logger -t varve'",
+        "  varve hook set mail --on report --mail admin@example.org",
         "  varve hook set flush --on before-snapshot --match shop --command sync",
       })
   static final class Put extends Action {
@@ -65,7 +70,7 @@ final class HookGroup {
         names = "--on",
         required = true,
         paramLabel = "EVENT",
-        description = "before-snapshot, after-snapshot, failure, resolved or upkeep-ok")
+        description = "report, failure, resolved, upkeep-ok, before-snapshot or after-snapshot")
     String on = "";
 
     @Option(names = "--command", paramLabel = "TEXT", description = "run this with /bin/sh")
@@ -73,6 +78,44 @@ final class HookGroup {
 
     @Option(names = "--url", paramLabel = "URL", description = "post the event to this URL")
     @Nullable String url;
+
+    @Option(
+        names = "--mail",
+        paramLabel = "ADDRESS",
+        description = "send the event to this address; may be repeated")
+    List<String> mail = new ArrayList<>();
+
+    @Option(
+        names = "--mail-server",
+        paramLabel = "URL",
+        description =
+            "smtps://HOST[:PORT] for TLS, or smtp://HOST[:PORT] for STARTTLS (default:"
+                + " smtp://localhost)")
+    @Nullable String mailServer;
+
+    @Option(
+        names = "--mail-from",
+        paramLabel = "ADDRESS",
+        description = "the sender (default: the login if it is an address, or the first recipient)")
+    @Nullable String mailFrom;
+
+    @Option(
+        names = "--mail-user",
+        paramLabel = "LOGIN",
+        description = "log in as this user, which requires TLS or STARTTLS")
+    @Nullable String mailUser;
+
+    @Option(
+        names = "--mail-password-file",
+        paramLabel = "FILE",
+        description = "file with that user's password, which is copied to the home")
+    @Nullable Path mailPasswordFile;
+
+    @Option(
+        names = "--mail-ca",
+        paramLabel = "FILE",
+        description = "trust only the certificates in this PEM file")
+    @Nullable Path mailCa;
 
     @Option(
         names = "--match",
@@ -92,7 +135,7 @@ final class HookGroup {
     boolean required;
 
     @Override
-    void run(Session session) {
+    void run(Session session) throws IOException {
       HookEvent event =
           Stream.of(HookEvent.values())
               .filter(each -> Enums.word(each).equals(on))
@@ -100,10 +143,25 @@ final class HookGroup {
               .orElseThrow(() ->
                   new UsageException(
                       "'" + on + "' is not an event",
-                      "write before-snapshot, after-snapshot, failure, resolved or upkeep-ok"));
+                      "write report, failure, resolved, upkeep-ok, before-snapshot or"
+                          + " after-snapshot"));
       Hook hook =
           session.call(
-              HookOperations.SET, new SetHook(name, event, match, command, url, timeout, required));
+              HookOperations.SET,
+              new SetHook(
+                  name,
+                  event,
+                  match,
+                  command,
+                  url,
+                  timeout,
+                  required,
+                  mail,
+                  mailServer,
+                  mailFrom,
+                  mailUser,
+                  mailPasswordFile == null ? null : SecretFile.password(mailPasswordFile),
+                  mailCa == null ? null : SecretFile.read(mailCa)));
       session.answer(hook, "hook %s set; try it: varve hook test %s".formatted(name, name));
     }
   }
@@ -131,7 +189,10 @@ final class HookGroup {
             Enums.word(hook.on()) + (hook.required() ? " (required)" : ""),
             Objects.requireNonNullElse(hook.match(), "*"),
             hook.timeoutSeconds() + "s",
-            Objects.requireNonNullElse(hook.command(), String.valueOf(hook.url())));
+            hook.mail() == null
+                ? Objects.requireNonNullElse(hook.command(), String.valueOf(hook.url()))
+                : "mail to %s through %s"
+                    .formatted(String.join(", ", hook.mail().to()), hook.mail().server()));
       }
       session.answer(hooks, table, "no hooks yet: varve hook set --help");
     }

@@ -7,7 +7,6 @@ import io.varve.api.host.ShowTakeoverPlan;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
 import io.varve.api.host.TakeoverPlan;
-import io.varve.cli.ExitCode;
 import io.varve.server.takeover.TakeoverText;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -71,9 +70,6 @@ final class HostTakeover extends Action {
         session.callServer(
             TakeoverOperations.TAKE_OVER, new TakeOverHost(host, restart, pools, waitSeconds));
     session.answer(result, TakeoverText.lines(result));
-    if (!TakeoverText.isComplete(result, restart)) {
-      session.exitWith(ExitCode.ERROR);
-    }
   }
 
   private static List<String> lines(TakeoverPlan plan) {

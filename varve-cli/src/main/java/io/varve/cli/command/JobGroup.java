@@ -11,7 +11,6 @@ import io.varve.api.job.JobState;
 import io.varve.api.job.ListJobs;
 import io.varve.api.job.RunJobs;
 import io.varve.api.job.SetJob;
-import io.varve.cli.ExitCode;
 import io.varve.engine.model.Count;
 import java.util.ArrayList;
 import java.util.List;
@@ -115,9 +114,6 @@ final class JobGroup {
 
   private static void answer(Session session, JobList list) {
     session.answer(list, list.jobs().stream().map(job -> JobText.line(session, job)).toList());
-    if (list.jobs().stream().anyMatch(job -> job.state() == JobState.FAILED)) {
-      session.exitWith(ExitCode.ERROR);
-    }
   }
 
   private static List<Job> unfinished(Session session, @Nullable String pool) {
@@ -205,7 +201,6 @@ final class JobGroup {
       answer(session, list);
       if (timeout != null && list.jobs().stream().anyMatch(job -> isLeft(job.state()))) {
         session.note("varve: some jobs did not finish in time: varve job list");
-        session.exitWith(ExitCode.ERROR);
       }
     }
 

@@ -16,12 +16,9 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.replica.Destination;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
@@ -86,7 +83,6 @@ final class RepoGroup {
       footerHeading = "%nExample:%n",
       footer = "  varve repo add offsite /srv/backups --password-file backup.password")
   static final class Add extends Action {
-    private static final int LARGEST_FILE = 512 << 10;
 
     @Parameters(index = "0", paramLabel = "NAME")
     String name = "";
@@ -232,7 +228,7 @@ final class RepoGroup {
       if (certificates == null) {
         return null;
       }
-      return certificates.toString().equals("none") ? "none" : read(certificates);
+      return certificates.toString().equals("none") ? "none" : SecretFile.read(certificates);
     }
 
     /// Like restic, it ignores the white space around a password in a file.
@@ -240,7 +236,7 @@ final class RepoGroup {
       String named = terminal.variable("RESTIC_PASSWORD_FILE");
       Path file = passwordFile != null ? passwordFile : named.isEmpty() ? null : Path.of(named);
       if (file != null) {
-        return read(file).replaceFirst("^\uFEFF", "").replaceAll("(?U)\\A\\s+|\\s+\\z", "");
+        return SecretFile.password(file);
       }
       String password = terminal.variable("RESTIC_PASSWORD");
       // Java replaces the bytes that the locale cannot decode, and restic does not.
@@ -256,24 +252,13 @@ final class RepoGroup {
 
     private @Nullable String credentials(Terminal terminal, boolean remote) throws IOException {
       if (credentialsFile != null) {
-        return read(credentialsFile);
+        return SecretFile.read(credentialsFile);
       }
       return !remote || terminal.variable("AWS_ACCESS_KEY_ID").isEmpty()
           ? null
           : Stream.of("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
               .map(variable -> variable + "=" + terminal.variable(variable))
               .collect(Collectors.joining("\n"));
-    }
-
-    private static String read(Path file) throws IOException {
-      try (InputStream in = Files.newInputStream(file)) {
-        byte[] bytes = in.readNBytes(LARGEST_FILE + 1);
-        String text = new String(bytes, UTF_8);
-        if (bytes.length > LARGEST_FILE || !Arrays.equals(bytes, text.getBytes(UTF_8))) {
-          throw new UsageException(file + " is not a small text file", "save it as UTF-8");
-        }
-        return text;
-      }
     }
   }
 

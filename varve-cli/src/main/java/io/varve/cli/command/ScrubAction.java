@@ -171,7 +171,6 @@ final class ScrubAction extends Action {
             lines.add("pool %s: not scrubbed; external storage has no checksums".formatted(pool)));
     session.answer(
         report, lines.isEmpty() ? List.of("there are no pools: varve pool create") : lines);
-    session.exitWith(report.ok() ? ExitCode.OK : ExitCode.ERROR);
   }
 
   private static void damage(
@@ -256,7 +255,6 @@ final class ScrubAction extends Action {
     result.remaining().forEach(file -> describe(session, "!", file, lines));
     if (!result.remaining().isEmpty()) {
       lines.add("  cure: rebuild the file: varve scrub %s --repair --damaged".formatted(pool));
-      session.exitWith(ExitCode.ERROR);
     }
     session.answer(result, lines);
   }

@@ -20,6 +20,7 @@ import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.json.Outcome;
 import io.varve.server.client.ServeLink;
 import io.varve.server.cluster.ClusterRequests;
 import io.varve.server.cluster.CommandMembership;
@@ -111,6 +112,11 @@ final class Session implements AutoCloseable {
     runsJobsNext &= !operation.equals(JobOperations.RUN_MANY);
     Response<R> response = target.call(operation, request, observer);
     warnings.addAll(response.warnings());
+    // A preview may be followed by the real request, so its command decides.
+    Outcome outcome = Outcome.of(request, response);
+    if (outcome.problem() != null && !Outcome.isDryRun(request)) {
+      exitCode = outcome.problem().exitCode();
+    }
     return response.result();
   }
 
@@ -119,11 +125,8 @@ final class Session implements AutoCloseable {
     if (isRemote()) {
       return call(operation, request);
     }
-    try (Client server =
-        ServeLink.homeServer(VarveHome.resolve(root.home, terminal.environment()))) {
-      Response<R> response = server.call(operation, request, observer);
-      warnings.addAll(response.warnings());
-      return response.result();
+    try (Client server = ServeLink.homeServer(home())) {
+      return call(server, operation, request);
     }
   }
 
@@ -217,7 +220,7 @@ final class Session implements AutoCloseable {
     return exitCode;
   }
 
-  /// Sets the exit code of a command that ends without an exception.
+  /// Sets the exit code of a query or a preview. That of another request follows its [Outcome].
   void exitWith(int code) {
     exitCode = code;
   }

@@ -11,20 +11,16 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
 import io.varve.api.recovery.DrillSummary;
 import io.varve.api.recovery.Verification;
-import io.varve.api.system.AttentionItem;
 import io.varve.api.system.Drive;
 import io.varve.api.system.DriveState;
 import io.varve.api.system.NewestReplica;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
-import io.varve.api.system.Protection;
 import io.varve.api.system.Redundancy;
 import io.varve.api.system.SystemRequest;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.cli.text.Words;
-import io.varve.engine.model.Count;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
@@ -59,7 +55,7 @@ final class StatusAction extends Action {
     Status status = session.call(ProtectionOperations.STATUS, new SystemRequest());
     List<HostRule> rules = unprotected(status).isEmpty() ? List.of() : rules(session);
     List<String> advised = without(unprotected(status), rules, HostRule::excepted);
-    List<String> head = new ArrayList<>(List.of(verdict(status, advised.size())));
+    List<String> head = new ArrayList<>(List.of(status.verdict().text()));
     List<String> notes = destinations(session, status);
     status
         .attention()
@@ -95,28 +91,6 @@ final class StatusAction extends Action {
       session.also(List.of(""));
       session.also(lines);
     }
-  }
-
-  private static String verdict(Status status, int unprotected) {
-    if (!status.ok()) {
-      List<AttentionItem> problems =
-          status.attention().stream().filter(AttentionItem::urgent).toList();
-      List<String> vms =
-          problems.stream().flatMap(item -> FindingText.vms(item).stream()).distinct().toList();
-      return Count.of(problems.size(), "problem")
-          + " found"
-          + (vms.isEmpty() ? "" : ", affecting " + Words.names(vms));
-    }
-    List<Protection> scheduled =
-        status.vms().stream()
-            .map(OverviewRow::protection)
-            .filter(each -> each.keep() != null)
-            .toList();
-    long covered = scheduled.stream().filter(each -> !each.stopped()).count();
-    return scheduled.size() + unprotected == 0
-        ? "no problems found"
-        : "no problems found; %d of %s protected"
-            .formatted(covered, Count.of(scheduled.size() + unprotected, "VM"));
   }
 
   /// The locks and the verification of repositories, the drives and the last drill.

@@ -9,7 +9,6 @@ import io.varve.api.vm.ClonedVms;
 import io.varve.api.vm.DomainAdoption;
 import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
-import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
@@ -213,10 +212,6 @@ final class VmClone extends Action {
     lines.add(
         "%s in %s".formatted(Count.of(clones.size(), "VM"), Elapsed.human(Elapsed.since(start))));
     session.answer(result, lines);
-    if (clones.stream()
-        .anyMatch(clone -> clone.incomplete() || (startClones && !clone.started()))) {
-      session.exitWith(ExitCode.ERROR);
-    }
   }
 
   private List<String> lines(Session session, String vm, ClonedVms made) {

@@ -4,7 +4,6 @@ package io.varve.cli.command;
 import io.varve.api.vm.DefineVm;
 import io.varve.api.vm.DefinedVm;
 import io.varve.api.vm.VmOperations;
-import io.varve.cli.ExitCode;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -53,9 +52,7 @@ final class VmDefine extends Action {
     List<String> lines = new ArrayList<>(List.of("vm %s: %s".formatted(name, result)));
     lines.addAll(VmText.changes(defined.changes()));
     lines.addAll(WithheldText.advice(name, defined.changes(), true));
-    if (trust && WithheldText.failsTrust(defined.changes())) {
-      session.exitWith(ExitCode.ERROR);
-    }
+
     session.answer(defined, lines);
   }
 }

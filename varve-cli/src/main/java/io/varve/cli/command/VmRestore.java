@@ -194,12 +194,12 @@ final class VmRestore extends Action {
   void run(Session session) throws IOException {
     if (acceptance.accept) {
       // The other options of the restore may remain in the command.
-      if (!host.all || source == null || drill.isWanted()) {
+      if (!host.all || source == null || (drill.isWanted() && !drill.drill)) {
         throw new UsageException(
-            "--accept needs a source and --all, and excludes --drill",
+            "--accept needs a source and --all, and for a drill --drill",
             "write: varve vm restore repo::NAME --all --accept");
       }
-      VmRestoreAccept.run(session, new AcceptRestore(source, dryRun));
+      VmRestoreAccept.run(session, new AcceptRestore(source, dryRun, drill.drill));
       return;
     }
     if (host.all || host.hasOptions() || drill.isWanted()) {

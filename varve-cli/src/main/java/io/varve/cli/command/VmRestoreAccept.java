@@ -15,7 +15,7 @@ final class VmRestoreAccept {
       names = "--accept",
       description =
           "with --all: restore nothing, and accept what earlier restores from SOURCE have left"
-              + " different")
+              + " different; with --drill, that its last drill has failed")
   boolean accept;
 
   static void run(Session session, AcceptRestore request) {
@@ -23,12 +23,15 @@ final class VmRestoreAccept {
     List<String> lines = new ArrayList<>();
     lines.add(
         result.differences().isEmpty()
-            ? result.source() + ": no restore has left a difference"
+            ? result.source()
+                + (request.drill() ? ": no drill has failed" : ": no restore has left a difference")
             : "%s: %s %s"
                 .formatted(
                     result.source(),
                     result.done() ? "accepted" : "would accept",
-                    Count.of(result.differences().size(), "difference")));
+                    request.drill()
+                        ? "the result of its last drill"
+                        : Count.of(result.differences().size(), "difference")));
     result.differences().forEach(each -> lines.add("  " + each));
     session.answer(result, lines);
   }

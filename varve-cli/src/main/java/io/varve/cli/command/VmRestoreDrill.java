@@ -8,7 +8,6 @@ import io.varve.api.recovery.DrillSummary;
 import io.varve.api.recovery.DrilledVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
-import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
@@ -126,9 +125,6 @@ final class VmRestoreDrill {
     report.skipped().forEach(each -> lines.add("skipped " + each));
     report.damage().forEach(each -> lines.add("! " + each));
     session.answer(report, lines);
-    if (!report.summary().ok()) {
-      session.exitWith(ExitCode.ERROR);
-    }
   }
 
   static String verdict(DrillSummary drill) {
@@ -141,7 +137,7 @@ final class VmRestoreDrill {
 
   private static List<String> details(DrilledVm vm) {
     List<String> lines = new ArrayList<>();
-    if (vm.outcome() == DrillOutcome.NOT_BOOTED || vm.outcome() == DrillOutcome.NOT_RESTORED) {
+    if (vm.outcome() != DrillOutcome.BOOTED && vm.outcome() != DrillOutcome.DISKS_ONLY) {
       lines.add("! vm %s: %s".formatted(vm.name(), vm.detail()));
       if (vm.cure() != null) {
         lines.add("  cure: " + vm.cure());

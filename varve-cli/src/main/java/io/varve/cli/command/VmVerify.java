@@ -10,7 +10,6 @@ import io.varve.api.recovery.VerificationOperations;
 import io.varve.api.recovery.VerificationSchedule;
 import io.varve.api.recovery.VerifiedVm;
 import io.varve.api.recovery.VerifyVm;
-import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
@@ -151,9 +150,6 @@ final class VmVerify extends Action {
     lines.add("  " + result.detail());
     lines.addAll(VmText.changes(verified.changes()));
     session.answer(verified, lines);
-    if (!result.passed()) {
-      session.exitWith(ExitCode.ERROR);
-    }
   }
 
   private void list(Session session) {

@@ -75,10 +75,6 @@ final class WithheldText {
   }
 
   /// True if trust has left out more than a password or a file, which it never supplies.
-  static boolean failsTrust(List<DefinitionChange> changes) {
-    return lacksProtection(changes) || items(changes).anyMatch(WithheldItem::applicable);
-  }
-
   static boolean lacksProtection(List<DefinitionChange> changes) {
     return items(changes).anyMatch(item -> item.effect() == WithheldEffect.PROTECTION);
   }

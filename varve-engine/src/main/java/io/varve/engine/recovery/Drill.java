@@ -40,7 +40,9 @@ public record Drill(
     /// Its disks were restored, and the source has no domain for them.
     DISKS_ONLY,
     NOT_BOOTED,
-    NOT_RESTORED;
+    NOT_RESTORED,
+    /// It was restored and started, and has no way to signal its boot.
+    NOT_TESTED;
 
     public boolean passed() {
       return this == BOOTED || this == DISKS_ONLY;

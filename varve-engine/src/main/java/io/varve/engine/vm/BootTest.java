@@ -47,5 +47,12 @@ public record BootTest(
 
   /// @param detail what showed that the guest is up, or why it is not
   /// @param changes how the temporary VM differed from its definition
-  public record Result(boolean passed, String detail, List<VmCloneChange> changes) {}
+  /// @param inconclusive it was still running at the timeout, and neither a pattern nor its own
+  ///   definition gave it a way to signal its boot
+  public record Result(
+      boolean passed, String detail, List<VmCloneChange> changes, boolean inconclusive) {
+    public Result(boolean passed, String detail, List<VmCloneChange> changes) {
+      this(passed, detail, changes, false);
+    }
+  }
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.audit;
 
-import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.api.audit.AuditRecord;
 import io.varve.api.audit.ReadAudit;
 import io.varve.ops.auth.Caller;
+import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -16,11 +16,8 @@ record AuditFilter(Caller caller, ReadAudit request) {
     if (!caller.sees(record) || !matches(record)) {
       return null;
     }
-    // A request or an error may name files inside a guest, quote a guest, or name another pool.
-    boolean complete =
-        caller.has(Permission.READ_DATA)
-            && (!caller.isLimitedToPools() || caller.isActorOf(record));
-    return complete ? record : withoutText(record);
+
+    return caller.readsTextsOf(record.actor(), record.channel()) ? record : withoutText(record);
   }
 
   /// Uses only the fields that [#withoutText] keeps, or a search would reveal the others.
@@ -71,6 +68,7 @@ record AuditFilter(Caller caller, ReadAudit request) {
                 problem.code(),
                 problem.code() + " (this token may not read the details)",
                 null,
-                problem.exitCode()));
+                problem.exitCode()),
+        record.warnings().isEmpty() ? List.of() : List.of("this token may not read the warnings"));
   }
 }

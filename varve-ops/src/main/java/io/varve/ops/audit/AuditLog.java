@@ -4,6 +4,7 @@ package io.varve.ops.audit;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.audit.AuditRecord;
+import io.varve.api.run.Run;
 import io.varve.ops.json.ApiJson;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -21,10 +22,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /// Appends JSON lines to files in the home's directory `audit`, and reads them.
@@ -36,6 +39,7 @@ import tools.jackson.databind.node.ObjectNode;
 public final class AuditLog {
   private static final long FILE_BYTES = 8 << 20;
   private static final int FILES = 16;
+  private static final String RUN = "run";
   private static final Duration MIN_AGE = Duration.ofDays(30);
   private static final Pattern FILE_NAME = Pattern.compile("\\d{16}\\.jsonl");
 
@@ -67,7 +71,15 @@ public final class AuditLog {
 
   /// Appends a record, whose own ID is ignored, and returns its ID. A large record is shortened.
   public long append(AuditRecord record) throws IOException {
+    return append(record, null);
+  }
+
+  /// @param run is stored in the same line, and returned only by [#runs]
+  public long append(AuditRecord record, @Nullable Run run) throws IOException {
     ObjectNode json = RecordTruncation.toJson(record);
+    if (run != null) {
+      json.set(RUN, ApiJson.tree(run));
+    }
     synchronized (APPENDING) {
       Files.createDirectories(folder);
       try (FileChannel lock = open(folder.resolve("lock"));
@@ -149,6 +161,61 @@ public final class AuditLog {
       }
     }
     return new Page(records, next, unreadable);
+  }
+
+  /// Receives runs, newest first.
+  public interface RunReader {
+    /// Returns false to stop.
+    boolean accept(long id, Run run);
+  }
+
+  /// Reads the runs that have ended since a time. It decodes no other record.
+  ///
+  /// @param prefix of their IDs
+  /// @return the number of damaged ones that were skipped
+  public int runs(String prefix, Instant since, RunReader reader) throws IOException {
+    // Quotes inside texts are escaped, so no text can contain this.
+    String marker = ",\"%s\":{\"id\":\"%s".formatted(RUN, prefix);
+    int unreadable = 0;
+    for (long start : starts().reversed()) {
+      String text;
+      try {
+        text = new String(Files.readAllBytes(file(start)), UTF_8);
+      } catch (NoSuchFileException _) {
+        break;
+      }
+      for (int at = text.lastIndexOf(marker); at >= 0; at = text.lastIndexOf(marker, at - 1)) {
+        int end = text.indexOf('\n', at);
+        if (end < 0) {
+          continue;
+        }
+        try {
+          JsonNode line =
+              ApiJson.mapper().readTree(text.substring(text.lastIndexOf('\n', at) + 1, end));
+          Run run = ApiJson.mapper().treeToValue(line.required(RUN), Run.class);
+          if (!Objects.requireNonNullElse(run.ended(), run.started()).isBefore(since)
+              && !reader.accept(line.required("id").asLong(), run)) {
+            return unreadable;
+          }
+        } catch (JacksonException _) {
+          unreadable++;
+        }
+      }
+      if (beginsBefore(text, since)) {
+        break;
+      }
+    }
+    return unreadable;
+  }
+
+  private static boolean beginsBefore(String text, Instant time) {
+    try {
+      return ApiJson.read(text.lines().findFirst().orElse(""), AuditRecord.class)
+          .time()
+          .isBefore(time);
+    } catch (JacksonException _) { // The earlier files are read too.
+      return false;
+    }
   }
 
   /// The next complete line, or null.

@@ -63,7 +63,16 @@ public record Caller(
   }
 
   public boolean isActorOf(AuditRecord record) {
-    return record.channel() == channel && record.actor().equals(name);
+    return is(record.actor(), record.channel());
+  }
+
+  public boolean is(String actor, Channel via) {
+    return via == channel && actor.equals(name);
+  }
+
+  /// A request or an error may name files inside a guest, quote a guest, or name another pool.
+  public boolean readsTextsOf(String actor, Channel via) {
+    return has(Permission.READ_DATA) && (!isLimitedToPools() || is(actor, via));
   }
 
   /// A caller who is limited to pools never administers: a host path would reach other pools.

@@ -24,6 +24,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
+import io.varve.ops.CopyKind;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
@@ -153,7 +154,8 @@ public final class CopyHandlers {
               .replicas()
               .isFollowed(new Copies.Followed(request.what(), to.toString(), List.of()))) {
         context.warn(
-            "automatic replication was not set up; repeat the request when it can succeed");
+            "the automatic %s was not set up; repeat the request when it can succeed"
+                .formatted(CopyKind.at(to.toString()).process()));
       }
       throw failures.iterator().next();
     }

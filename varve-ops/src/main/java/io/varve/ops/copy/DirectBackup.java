@@ -24,6 +24,7 @@ import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmStartedException;
 import io.varve.ops.OperationContext;
+import io.varve.ops.RunLog;
 import io.varve.ops.repository.RepositoryArchive;
 import io.varve.ops.repository.RepositoryTarget;
 import java.io.Closeable;
@@ -139,11 +140,46 @@ public final class DirectBackup {
       Request request,
       SequencedMap<Destination, RepositoryTarget> targets) {
     DirectVms engine = context.internals().directVms();
-    try (DirectVms.Session session = engine.open(request.vm)) {
-      return new DirectBackup(context, request, session).run(targets);
+    try (RunLog.Work _ = context.run().work("VM " + request.vm);
+        DirectVms.Session session = engine.open(request.vm)) {
+      Result result = new DirectBackup(context, request, session).run(targets);
+      report(context, request.vm, result);
+      return result;
     } catch (IOException e) {
       throw engine.explain(e);
     }
+  }
+
+  private static void report(OperationContext context, String vm, Result result) {
+    RunLog run = context.run();
+    String subject = "VM " + vm;
+    run.read(result.readBytes);
+    if (!result.stored.isEmpty()) {
+      run.taken(subject, result.name, result.reached);
+    }
+    // The VM may have other disks now.
+    run.refreshVms();
+    for (String disk :
+        context
+            .internals()
+            .vmDirectory()
+            .find(vm)
+            .map(VmDirectory.Listing::disks)
+            .orElse(List.of())) {
+      result.stored.forEach((to, stored) ->
+          run.stored(
+              disk,
+              to.toString(),
+              result.name,
+              stored.bytes().getOrDefault(DiskAddress.parseDisk(disk).disk(), 0L)));
+    }
+    result.notes.forEach(text -> run.note(subject, text));
+    result.failures.forEach((to, why) ->
+        run.failed(
+            subject,
+            to.toString(),
+            "not backed up to %s: %s".formatted(to, why.reason()),
+            why.cure()));
   }
 
   private Result run(SequencedMap<Destination, RepositoryTarget> targets) throws IOException {

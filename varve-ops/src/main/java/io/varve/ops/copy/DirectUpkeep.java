@@ -39,6 +39,7 @@ public final class DirectUpkeep implements AutoCloseable {
   /// except drives that are absent; their next transfer reports them, and tries again.
   public DirectBackup.Result backUp(DirectBackup.Request request) {
     String vm = request.vm();
+    context.run().expect("VM " + vm);
     SequencedMap<Destination, RepositoryTarget> targets = new LinkedHashMap<>();
     Map<Destination, VarveException> failures = new LinkedHashMap<>();
     List<Destination> all = destinations(vm);

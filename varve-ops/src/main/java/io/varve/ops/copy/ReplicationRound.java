@@ -12,7 +12,9 @@ import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Replicas;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
+import io.varve.ops.RunLog;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.repository.RepositoryTarget;
@@ -51,6 +53,7 @@ final class ReplicationRound {
     this.run = copies.begin(disks, policy);
     this.batch = batch;
     this.direct = new DirectTransfers(context, policy);
+    context.run().refreshVms();
   }
 
   /// @param followed upkeep replicates to the run's destinations, or is about to
@@ -102,14 +105,20 @@ final class ReplicationRound {
         return new Session(
             (disks, listener) -> {
               Copies.Listener excusing = excusing(place, false, listener);
-              copies.backUp(run, direct.send(disks, place, target, excusing), to, target, excusing);
+              try (RunLog.Work _ = context.run().transfer(disks)) {
+                copies.backUp(
+                    run, direct.send(disks, place, target, excusing), to, target, excusing);
+              }
             },
             target::close);
       }
       PeerLink.Connected peer = PeerLink.toReceiver(context, copies, place, batch);
       return new Session(
-          (disks, listener) ->
-              run.send(peer.client(), disks, place.disk(), to, excusing(place, false, listener)),
+          (disks, listener) -> {
+            try (RunLog.Work _ = context.run().transfer(disks)) {
+              run.send(peer.client(), disks, place.disk(), to, excusing(place, false, listener));
+            }
+          },
           () -> {
             try (PeerLink _ = peer.link()) {
               peer.client().close();
@@ -185,12 +194,28 @@ final class ReplicationRound {
     return new Copies.Listener() {
       @Override
       public void sent(CopyOutcome outcome) {
+        RunLog log = context.run();
+        if (!outcome.sent().isEmpty()) {
+          log.stored(
+              outcome.disk(), place.toString(), outcome.sent().getLast(), outcome.sentBytes());
+          outcome.warnings().forEach(text -> log.note(outcome.disk(), text));
+        }
+        log.finished(outcome.disk());
         listener.sent(outcome);
       }
 
       @Override
       public void failed(String disk, VarveException why) {
         record(disk, place, why);
+        context
+            .run()
+            .failed(
+                disk,
+                place.toString(),
+                "not %s to %s: %s"
+                    .formatted(CopyKind.at(place.toString()).participle(), place, why.reason()),
+                why.cure());
+        context.run().finished(disk);
         listener.failed(disk, why);
       }
     };

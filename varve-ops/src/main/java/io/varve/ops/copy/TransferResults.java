@@ -6,6 +6,7 @@ import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.Count;
 import io.varve.engine.replica.Destination;
 import io.varve.image.words.ShellWord;
+import io.varve.ops.CopyKind;
 import java.util.function.LongFunction;
 
 /// The result of replicating one disk, as a record and as a sentence.
@@ -45,6 +46,16 @@ public final class TransferResults {
               .formatted(transfer.snapshot(), transfer.to())
           : "%s already has @%s; later changes were not sent"
               .formatted(transfer.to(), transfer.snapshot());
+    }
+    if (CopyKind.at(transfer.to()) == CopyKind.BACKUP) {
+      return "backed up %s to %s: %s"
+          .formatted(
+              transfer.sent().size() == 1
+                  ? "@" + transfer.sent().getFirst()
+                  : "%d snapshots, up to @%s,"
+                      .formatted(transfer.sent().size(), transfer.snapshot()),
+              transfer.to(),
+              size.apply(transfer.sentBytes()));
     }
     return "sent %s to %s, up to @%s: %s%s"
         .formatted(

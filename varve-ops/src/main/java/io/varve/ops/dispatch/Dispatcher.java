@@ -124,7 +124,7 @@ public final class Dispatcher {
       Problem problem = Problems.of(e);
       RequestContext context = new RequestContext(environment, audit, caller, Observer.NONE);
       new RequestAudit(operation, request, UUID.randomUUID().toString(), context, limits)
-          .ended(problem);
+          .failed(problem);
       throw new ApiException(problem, e);
     }
   }
@@ -174,7 +174,7 @@ public final class Dispatcher {
                   cluster == null
                       ? handler.handle(request, context)
                       : new Router(cluster, context, requestId).run(operation, request, handler));
-      trail.ended(null);
+      trail.returned(new Response<>(result, context.warnings()));
       left.end(!ownsJobs.getAsBoolean());
       return new Response<>(result, context.warnings());
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
@@ -183,11 +183,13 @@ public final class Dispatcher {
               e instanceof ApiException own ? own : new ApiException(Problems.of(e), e),
               request,
               context);
-      trail.ended(failure.problem());
+      trail.failed(failure.problem());
       left.end(
           !ownsJobs.getAsBoolean()
               && !(e instanceof CancelledException || e instanceof CancellationException));
       throw failure;
+    } finally { // An error of the JVM leaves the run as interrupted.
+      context.run().release();
     }
   }
 }

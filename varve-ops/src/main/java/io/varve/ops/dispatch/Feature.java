@@ -28,6 +28,7 @@ import io.varve.ops.protection.VmListing;
 import io.varve.ops.recovery.RestoreHandlers;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
+import io.varve.ops.run.RunHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.scrub.ScrubHandlers;
 import io.varve.ops.sharing.ClusterResults;
@@ -60,6 +61,7 @@ enum Feature {
   JOB,
   EXPORT,
   AUDIT,
+  RUN,
   METRICS,
   TOKEN,
   CLUSTER,
@@ -106,6 +108,7 @@ enum Feature {
       case JOB -> JobHandlers.register(handlers);
       case EXPORT -> ExportHandlers.register(handlers);
       case AUDIT -> AuditHandlers.register(handlers);
+      case RUN -> RunHandlers.register(handlers);
       case METRICS -> MetricsCollector.register(handlers);
       case CLUSTER -> {
         ClusterResults.register(handlers);

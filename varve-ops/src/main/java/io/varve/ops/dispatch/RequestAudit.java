@@ -1,16 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.dispatch;
 
+import io.varve.api.Channel;
 import io.varve.api.Operation;
 import io.varve.api.Problem;
+import io.varve.api.Response;
 import io.varve.api.Secret;
 import io.varve.api.audit.AuditRecord;
 import io.varve.api.recovery.RestoreVm;
+import io.varve.api.run.Run;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.UpkeepReport;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.json.Outcome;
 import io.varve.ops.json.RecordFields;
 import java.lang.reflect.RecordComponent;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +36,8 @@ final class RequestAudit {
   private final String requestId;
   private final RequestContext context;
   private final TokenLimits limits;
-  private boolean started;
+  private final Instant began;
+  private final AtomicBoolean started = new AtomicBoolean();
 
   RequestAudit(
       Operation<?, ?> operation,
@@ -40,11 +50,12 @@ final class RequestAudit {
     this.requestId = requestId;
     this.context = context;
     this.limits = limits;
+    this.began = context.clock().instant();
   }
 
   /// A preview changes nothing, and its record would read like that of the action.
   private boolean isAudited() {
-    return operation.audited() && !Boolean.TRUE.equals(RecordFields.value(request, "dryRun"));
+    return operation.audited() && !Outcome.isDryRun(request);
   }
 
   void started() {
@@ -58,36 +69,81 @@ final class RequestAudit {
     } else if (disk != null) {
       context.internals().poolsWithDisk(disk).forEach(context::concerns);
     }
-    started = true;
-    write(AuditRecord.Outcome.STARTED, null);
+    context.run().open(requestId, operation.id(), began, this::recordStart);
+    if (!mayBeIdle()) {
+      recordStart();
+    }
+  }
+
+  /// A timer runs upkeep all day. Its start is recorded once it has found work.
+  private boolean mayBeIdle() {
+    return operation.equals(ScheduleOperations.UPKEEP)
+        && Set.of(Channel.COMMAND, Channel.SCHEDULE).contains(context.caller().channel());
+  }
+
+  private void recordStart() {
+    if (!started.getAndSet(true)) {
+      write(AuditRecord.Outcome.STARTED, began, new Outcome(null, List.of()), null);
+    }
+  }
+
+  /// A result has been returned, of which a part may have failed.
+  void returned(Response<?> response) {
+    if (!isAudited()) {
+      return;
+    }
+    if (started.get() || !(response.result() instanceof UpkeepReport report && report.isIdle())) {
+      end(Outcome.of(request, response), true);
+    }
   }
 
   /// A request that was denied is recorded even if it would have changed nothing.
   ///
   /// @throws io.varve.api.ApiException instead, if its token has been denied too often
-  void ended(@Nullable Problem problem) {
-    AuditRecord.Outcome outcome = AuditRecord.Outcome.of(problem);
-    if (isAudited() || outcome == AuditRecord.Outcome.DENIED) {
-      write(outcome, problem);
+  void failed(Problem problem) {
+    if (isAudited() || AuditRecord.Outcome.of(problem) == AuditRecord.Outcome.DENIED) {
+      end(new Outcome(problem, context.warnings()), false);
     }
   }
 
-  private void write(AuditRecord.Outcome outcome, @Nullable Problem problem) {
+  private void end(Outcome outcome, boolean returned) {
+    if (context.run().isOpen()) {
+      recordStart();
+    }
+    context
+        .run()
+        .close(
+            outcome,
+            returned,
+            run ->
+                write(
+                    AuditRecord.Outcome.of(outcome.problem()),
+                    context.clock().instant(),
+                    outcome,
+                    run));
+  }
+
+  private boolean write(
+      AuditRecord.Outcome word, Instant time, Outcome outcome, @Nullable Run run) {
     AuditRecord record =
         new AuditRecord(
             0,
-            context.clock().instant(),
+            time,
             requestId,
             context.caller().name(),
             context.caller().channel(),
             operation.id(),
             subject(),
             context.pools(),
-            outcome,
+            word,
             withoutSecrets(),
-            problem);
-    limits.charge(context.caller(), record, started);
-    context.write(record);
+            outcome.problem(),
+            outcome.warnings());
+    limits.charge(context.caller(), record, started.get());
+    if (run != null) {
+      limits.charge(context.caller(), run);
+    }
+    return context.write(record, run);
   }
 
   private JsonNode withoutSecrets() {

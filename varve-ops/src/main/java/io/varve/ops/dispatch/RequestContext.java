@@ -6,6 +6,7 @@ import io.varve.api.Channel;
 import io.varve.api.Observer;
 import io.varve.api.Problem;
 import io.varve.api.audit.AuditRecord;
+import io.varve.api.run.Run;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmView;
@@ -16,6 +17,7 @@ import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.protection.SettingsCapture;
+import io.varve.ops.run.RunRecorder;
 import io.varve.ops.sharing.Router;
 import java.io.IOException;
 import java.io.InputStream;
@@ -49,6 +51,7 @@ final class RequestContext implements OperationContext, ProgressListener {
   private final Map<Set<String>, Varve> restricted = new HashMap<>();
   private @Nullable Varve view;
   private Runnable onOpen = () -> {};
+  private final RunRecorder run;
 
   RequestContext(Dispatcher.Environment host, AuditLog audit, Caller caller, Observer observer) {
     this.host = host;
@@ -58,6 +61,7 @@ final class RequestContext implements OperationContext, ProgressListener {
     this.progress = observer::progress;
     this.warnings = new LinkedHashSet<>();
     this.pools = new TreeSet<>();
+    this.run = new RunRecorder(this);
   }
 
   private RequestContext(RequestContext request, ProgressListener progress) {
@@ -68,6 +72,7 @@ final class RequestContext implements OperationContext, ProgressListener {
     this.progress = progress;
     this.warnings = request.warnings;
     this.pools = request.pools;
+    this.run = request.run;
   }
 
   @Override
@@ -137,7 +142,13 @@ final class RequestContext implements OperationContext, ProgressListener {
 
   @Override
   public void progress(String phase, long doneBytes, long totalBytes) {
+    run.progress(phase, doneBytes, totalBytes);
     progress.progress(phase, doneBytes, totalBytes);
+  }
+
+  @Override
+  public RunRecorder run() {
+    return run;
   }
 
   @Override
@@ -147,6 +158,7 @@ final class RequestContext implements OperationContext, ProgressListener {
 
   @Override
   public void warn(String message) {
+    run.warn(message);
     synchronized (warnings) {
       if (warnings.size() > MAX_WARNINGS) {
         return;
@@ -207,15 +219,25 @@ final class RequestContext implements OperationContext, ProgressListener {
             affected,
             AuditRecord.Outcome.of(problem),
             null,
-            problem));
+            problem,
+            List.of()),
+        null);
   }
 
   /// A failure is only a warning: a delete must work when the home's file system is full.
-  void write(AuditRecord record) {
+  boolean write(AuditRecord record, @Nullable Run finished) {
+    // A cancelled request is recorded too, and an interrupt would close the file.
+    boolean interrupted = Thread.interrupted();
     try {
-      audit.append(record);
+      audit.append(record, finished);
+      return true;
     } catch (IOException e) {
       warn("the audit log cannot be written: " + Problems.of(e).detail());
+      return false;
+    } finally {
+      if (interrupted) {
+        Thread.currentThread().interrupt();
+      }
     }
   }
 }

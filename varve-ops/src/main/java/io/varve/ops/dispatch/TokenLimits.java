@@ -6,8 +6,10 @@ import io.varve.api.Operation;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.api.audit.AuditRecord;
+import io.varve.api.run.Run;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Caller;
+import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.charset.StandardCharsets;
@@ -73,6 +75,13 @@ public final class TokenLimits {
       require(denials, caller, "may not make this request, and has been denied too often");
     }
     (denial ? denials : audit).charge(caller.name(), AuditLog.sizeOf(record));
+  }
+
+  /// Charges the run that is stored with a record.
+  void charge(Caller caller, Run run) {
+    if (caller.hasToken()) {
+      audit.charge(caller.name(), ApiJson.compact(run).length());
+    }
   }
 
   /// Runs a handler. Queries, which every token may send, take turns and are metered.

@@ -73,6 +73,9 @@ public final class GoalEnd {
               "Use a token without that limit."));
     }
     String source = Destinations.parse(request.source()).toString();
+    if (request.drill()) {
+      return new FailedDrills(context.home()).accept(source, request.dryRun());
+    }
     Goals goals = new Goals(context.home());
     List<Difference> open = Differences.read(context, _ -> true);
     Set<String> others = new TreeSet<>();

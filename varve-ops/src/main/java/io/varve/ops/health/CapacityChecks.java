@@ -100,7 +100,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
                         Count.of(count, "job"), ByteSize.human(bytes.getOrDefault(pool, 0L))),
                 FixCommand.of(JobOperations.RUN_MANY, "job run")
                     .option("pool", pool)
-                    .to("Resume paused jobs, then run"))
+                    .after("Resume paused jobs"))
             .advice()
             .asConsequence());
   }
@@ -125,7 +125,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
                 retry
                     .word(job.shortId())
                     .field("job", job.id().toString())
-                    .to("Remove the cause, then run"))
+                    .after("Remove the cause"))
             .affecting(inventory.withDependents(subject));
     found
         .explanation(

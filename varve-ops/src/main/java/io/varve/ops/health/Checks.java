@@ -73,6 +73,7 @@ public final class Checks {
             new Check("cluster", cluster::takeover),
             new Check("VMs", vms::coverage),
             new Check("restores", new RestoreChecks(context, inventory, found)::run),
+            new Check("drills", new DrillChecks(context, found)::run),
             new Check("hooks", upkeep::hooks),
             new Check("schedules", schedules::snapshots),
             new Check("snapshots", new FutureDateCheck(context, inventory, found)::run),
@@ -147,7 +148,7 @@ public final class Checks {
     String message = "cannot check the %s: %s".formatted(gap.part(), gap.reason());
     Fix fix =
         gap.cure().isEmpty()
-            ? FixCommand.upkeep().to("Remove the cause, then run")
+            ? FixCommand.upkeep().after("Remove the cause")
             : FixCommand.manual(gap.cure());
     Finding finding =
         subject == null

@@ -120,7 +120,7 @@ record ClusterChecks(OperationContext context, Inventory inventory, Findings fou
                 problem,
                 FixCommand.of(VmOperations.START, "vm start")
                     .operand("vm", vm.name())
-                    .to("Remove the cause, then run"))
+                    .after("Remove the cause"))
             .or(
                 FixCommand.of(VmOperations.STOP, "vm stop")
                     .operand("vm", vm.name())

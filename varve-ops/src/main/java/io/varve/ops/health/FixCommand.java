@@ -40,7 +40,7 @@ final class FixCommand {
 
   /// For a cause outside Varve that no single command removes.
   static Fix manual(String description) {
-    return new Fix(description, null, Map.of(), null, null);
+    return new Fix(description, null, Map.of(), null, null, description);
   }
 
   static FixCommand upkeep() {
@@ -114,7 +114,26 @@ final class FixCommand {
   /// @param purpose a sentence without its full stop
   Fix to(String purpose) {
     return new Fix(
-        purpose + ": " + line, operation, new TreeMap<>(arguments), line.toString(), null);
+        purpose + ": " + line,
+        operation,
+        new TreeMap<>(arguments),
+        line.toString(),
+        null,
+        purpose + ".");
+  }
+
+  /// For a command that repeats what has failed.
+  ///
+  /// @param step what must come first, as a clause; or as sentences with their full stop
+  Fix after(String step) {
+    String then = step + (step.endsWith(".") ? " Then" : ", then");
+    return new Fix(
+        "%s run: %s".formatted(then, line),
+        operation,
+        new TreeMap<>(arguments),
+        line.toString(),
+        null,
+        then + " try again.");
   }
 
   Fix discarding(String data, String purpose) {
@@ -123,6 +142,7 @@ final class FixCommand {
         operation,
         new TreeMap<>(arguments),
         line.toString(),
-        data);
+        data,
+        "%s, which discards %s.".formatted(purpose, data));
   }
 }

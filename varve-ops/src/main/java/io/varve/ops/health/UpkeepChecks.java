@@ -11,17 +11,20 @@ import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.model.Count;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.OwnJobs.Deferred;
 import io.varve.ops.OperationContext;
+import io.varve.ops.hook.Deliveries;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.io.SystemdUnit;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -43,11 +46,6 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
           FindingCode.SCRUB_OVERDUE,
           FindingCode.BOOT_TEST_OVERDUE);
 
-  /// A setuid `sendmail` does not work under the upkeep service.
-  private static final String SEND_MAIL =
-      "printf \"Subject: Varve\\n\\n%s\\n\" \"$VARVE_HOOK_TEXT\" | curl -sS --crlf -T -"
-          + " smtp://localhost --mail-rcpt root@localhost";
-
   void hooks() throws IOException {
     if (context.caller().isLimitedToPools()) {
       return;
@@ -64,6 +62,7 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
                     why,
                     "Correct the file, or delete it and set the hook again."));
     List<Hook> unmatched = coverage.unmatchedOf(hooks);
+    Set<String> unusable = new HashSet<>();
     for (Hook hook : hooks) {
       Optional<String> problem =
           hook.required() && unmatched.contains(hook)
@@ -71,6 +70,7 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
               : hook.required() || notifies(hook)
                   ? coverage.missingProgram(hook)
                   : Optional.empty();
+      problem.ifPresent(_ -> unusable.add(hook.name()));
       problem.ifPresent(text ->
           found
               .add(
@@ -87,28 +87,64 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
                   cause.step() == Step.HOOK
                       || (hook.required() && cause.is(ProblemCode.NOT_ALLOWED_HERE))));
     }
+    Map<String, Deliveries.Failing> failing = new HashMap<>();
+    new Deliveries(context).all().forEach(each -> failing.put(each.hook(), each));
+    List<Hook> notifying =
+        hooks.stream().filter(hook -> notifies(hook) && !unmatched.contains(hook)).toList();
+    List<Deliveries.Failing> broken =
+        notifying.stream().flatMap(hook -> Stream.ofNullable(failing.get(hook.name()))).toList();
+    List<Deliveries.Failing> waiting =
+        hooks.stream()
+            .filter(hook -> hook.on() == HookEvent.FAILURE)
+            .flatMap(hook -> Stream.ofNullable(failing.get(hook.name())))
+            .filter(each -> !each.alerts().isEmpty())
+            .toList();
+    waiting.stream().filter(each -> !unusable.contains(each.hook())).forEach(this::undelivered);
     if (inventory.promises().any()
-        && hooks.stream().noneMatch(hook -> notifies(hook) && !unmatched.contains(hook))
+        && broken.size() == notifying.size()
+        && waiting.isEmpty()
         && !inventory.isRecent(LastScrape.read(context), Duration.ofDays(1))) {
       found
           .add(
               FindingCode.NOBODY_NOTIFIED,
               SubjectKind.SERVICE,
               "hooks",
-              "nobody would be notified of a problem",
-              FixCommand.of(HookOperations.SET, "hook set")
-                  .operand("name", "mail")
-                  .option("on", "failure")
-                  .option("command", SEND_MAIL)
-                  .to(
-                      "Scrape the metrics, or use this host's mail server and try it with 'varve"
-                          + " hook test mail'"))
+              "nobody would be notified of a problem"
+                  + (broken.isEmpty()
+                      ? ""
+                      : ": " + forCaller(broken.getFirst().reason(), "a hook has failed")),
+              broken.isEmpty()
+                  ? FixCommand.of(HookOperations.SET, "hook set")
+                      .operand("name", "mail")
+                      .option("on", "failure")
+                      .option("mail", "root@localhost")
+                      .to(
+                          "Scrape the metrics, or add a hook that reports failures, such as mail"
+                              + " through this host's mail server")
+                  : FixCommand.of(HookOperations.TEST, "hook test")
+                      .operand("name", broken.getFirst().hook())
+                      .to("Correct the hook or its server, and test it"))
           .advice();
     }
   }
 
+  private void undelivered(Deliveries.Failing hook) {
+    found
+        .add(
+            FindingCode.ALERT_UNDELIVERED,
+            SubjectKind.SERVICE,
+            "hooks",
+            "%s could not be delivered: %s"
+                .formatted(
+                    Count.of(hook.alerts().size(), "alert"),
+                    forCaller(hook.reason(), "a hook has failed")),
+            FixCommand.upkeep().after("Correct the hook or its server"))
+        .from(FailureCause.of(Step.HOOK).at(hook.hook()))
+        .covering((on, cause) -> on == null && cause.step() == Step.HOOK);
+  }
+
   private static boolean notifies(Hook hook) {
-    return hook.on() == HookEvent.FAILURE || hook.on() == HookEvent.UPKEEP_OK;
+    return Set.of(HookEvent.FAILURE, HookEvent.UPKEEP_OK, HookEvent.REPORT).contains(hook.on());
   }
 
   /// Hooks are secret, and a failure may quote a hook, a guest's console or another pool.
@@ -171,10 +207,7 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
     String cure = forCaller(failure.cure(), "");
     Fix fix =
         FixCommand.upkeep()
-            .to(
-                cure.isEmpty()
-                    ? "Remove the cause, then run"
-                    : cure.replaceFirst("[.]?$", ". Then run"));
+            .after(cure.isEmpty() ? "Remove the cause" : cure.replaceFirst("[.]?$", "."));
     return subject == null
         ? found.add(FindingCode.UPKEEP_FAILED, SubjectKind.SERVICE, failure.subject(), message, fix)
         : found.add(FindingCode.UPKEEP_FAILED, subject, message, fix);
@@ -223,7 +256,8 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
       effect += "; nothing will process " + DeferredWork.describe(waiting);
     }
     boolean due = waiting.stream().anyMatch(Deferred::due);
-    Fix upkeep = FixCommand.upkeep().to("Run this now, and every 15 minutes from a timer or cron");
+    Fix upkeep =
+        FixCommand.upkeep().to("Run upkeep now, and every 15 minutes from a timer or cron");
     UpkeepRecord last = UpkeepRecord.read(context).orElse(null);
     if (state == UpkeepTimer.State.STOPPED) {
       Finding finding =

@@ -523,7 +523,7 @@ final class VmChecks {
                 vm.cure() == null
                     ? FixCommand.of(DoctorOperations.EXAMINE, "doctor")
                         .flag("fix")
-                        .to("Remove the cause, then run")
+                        .after("Remove the cause")
                     : FixCommand.manual(vm.cure()))
             .asCause()
             .asConsequence();

@@ -81,7 +81,9 @@ public final class FindingHooks {
             .with("text", "upkeep found no problems");
     for (Hook hook : new HookStore(context.home()).list(problems::add)) {
       if (hook.on() == HookEvent.UPKEEP_OK) {
-        Optional.ofNullable(call.run(hook)).ifPresent(problems::add);
+        String problem = call.run(hook);
+        new Deliveries(context).record(hook, problem, problems::add);
+        Optional.ofNullable(problem).ifPresent(problems::add);
       }
     }
     return problems;

@@ -4,6 +4,7 @@ package io.varve.ops.hook;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.hook.Hook;
+import io.varve.api.hook.MailTarget;
 import io.varve.ops.OperationContext;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
@@ -61,8 +62,11 @@ final class HookCall {
   @Nullable String run(Hook hook) {
     try {
       String command = hook.command();
+      MailTarget mail = hook.mail();
       if (command != null) {
         runCommand(command, hook.timeoutSeconds());
+      } else if (mail != null) {
+        send(mail, new HookStore(context.home()).password(hook.name()), hook.timeoutSeconds());
       } else {
         post(Objects.requireNonNull(hook.url()), hook.timeoutSeconds());
       }
@@ -84,7 +88,7 @@ final class HookCall {
     builder.directory(context.home().toFile());
     builder.environment().put("VARVE_HOME", context.home().toAbsolutePath().toString());
     fields.forEach((name, value) -> {
-      if (!name.equals("failures")) {
+      if (!name.equals("failures") && !name.equals("vms")) {
         String text = value instanceof List<?> list ? join(list) : value.toString();
         builder
             .environment()
@@ -115,6 +119,15 @@ final class HookCall {
       throw new IOException(
           "exit status " + process.exitValue() + (text.isEmpty() ? "" : ": " + text));
     }
+  }
+
+  private void send(MailTarget mail, @Nullable String password, long seconds)
+      throws IOException, InterruptedException, TimeoutException {
+    String subject =
+        "Varve on %s: %s"
+            .formatted(fields.get("host"), fields.getOrDefault("summary", fields.get("event")));
+    new MailSender(mail, password, hostName())
+        .send(subject, String.valueOf(fields.get("text")), context.clock().instant(), seconds);
   }
 
   private static String join(List<?> values) {

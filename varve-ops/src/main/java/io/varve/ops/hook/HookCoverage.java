@@ -176,7 +176,9 @@ public final class HookCoverage {
               hook.command(),
               hook.url(),
               hook.timeoutSeconds(),
-              hook.required()));
+              hook.required(),
+              hook.mail()),
+          store.password(hook.name()));
     }
   }
 }

@@ -6,15 +6,19 @@ import io.varve.api.Problem;
 import io.varve.api.hook.Hook;
 import io.varve.api.hook.HookEvent;
 import io.varve.api.hook.HookOperations;
+import io.varve.api.hook.MailTarget;
 import io.varve.api.hook.NameHook;
 import io.varve.api.hook.SetHook;
 import io.varve.engine.model.TimeSpan;
+import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The handlers of [HookOperations].
@@ -39,6 +43,7 @@ public final class HookHandlers {
           HookStore store = new HookStore(context.home());
           Hook hook = store.require(request.name());
           store.delete(request.name());
+          new Deliveries(context).forget(hook, context::warn);
           return hook;
         });
     handlers.add(HookOperations.TEST, HookHandlers::test);
@@ -47,10 +52,13 @@ public final class HookHandlers {
   private static Hook set(SetHook request, OperationContext context) throws IOException {
     String command = request.command();
     String url = request.url();
-    if ((command == null) == (url == null)
+    if (Stream.of(command != null, url != null, !request.mail().isEmpty())
+                .filter(given -> given)
+                .count()
+            != 1
         || (command != null && (command.isBlank() || command.contains("\0")))) {
       throw ApiException.usage(
-          "a hook needs either `command` or `url`", "see: varve hook set --help");
+          "a hook needs one of `command`, `url` and `mail`", "see: varve hook set --help");
     }
     if (url != null && !isHttp(url)) {
       throw ApiException.usage(
@@ -59,9 +67,13 @@ public final class HookHandlers {
     if (request.required() && request.on() != HookEvent.BEFORE_SNAPSHOT) {
       throw ApiException.usage("`required` applies only to before-snapshot", "leave it out");
     }
-    if (request.match() != null && request.on() == HookEvent.UPKEEP_OK) {
-      throw ApiException.usage("`match` does not apply to upkeep-ok", "leave it out");
+    if (request.match() != null
+        && Set.of(HookEvent.UPKEEP_OK, HookEvent.REPORT).contains(request.on())) {
+      throw ApiException.usage(
+          "`match` does not apply to " + Enums.word(request.on()), "leave it out");
     }
+    HookStore store = new HookStore(context.home());
+    MailTarget mail = MailSettings.target(request);
     Hook hook =
         new Hook(
             request.name(),
@@ -70,8 +82,9 @@ public final class HookHandlers {
             command,
             url,
             timeout(request.timeout()).toSeconds(),
-            request.required());
-    new HookStore(context.home()).put(hook);
+            request.required(),
+            mail);
+    store.put(hook, mail == null ? null : MailSettings.password(request, mail, store));
     new HookCoverage(context).warnOfUnmatched(List.of(hook));
     return hook;
   }
@@ -106,6 +119,7 @@ public final class HookHandlers {
         new HookCall(context, "test")
             .with("text", "Varve: a test of hook " + hook.name())
             .run(hook);
+    new Deliveries(context).record(hook, failure, context::warn);
     if (failure != null) {
       throw new ApiException(
           Problem.of(422, "hook-failed", failure, "Correct it: varve hook set --help"));

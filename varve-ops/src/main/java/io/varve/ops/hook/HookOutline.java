@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.hook.Hook;
+import io.varve.api.hook.MailTarget;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -22,7 +24,8 @@ public record HookOutline(
     boolean webhook,
     String target,
     long timeoutSeconds,
-    boolean required) {
+    boolean required,
+    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable MailTarget mail) {
   private static final Pattern PROGRAM = Pattern.compile("(?s)([\\w./-]+)(\\s.*)?");
 
   /// The hooks of the home.
@@ -32,6 +35,7 @@ public record HookOutline(
 
   private static HookOutline of(Hook hook) {
     String command = hook.command();
+    MailTarget mail = hook.mail();
     Matcher words = PROGRAM.matcher(command == null ? "" : command.strip());
     String target =
         !words.matches() ? "..." : words.group(1) + (words.group(2) == null ? "" : " ...");
@@ -39,10 +43,18 @@ public record HookOutline(
         hook.name(),
         Enums.word(hook.on()),
         hook.match(),
-        command == null,
+        hook.url() != null,
         target,
         hook.timeoutSeconds(),
-        hook.required());
+        hook.required(),
+        mail == null
+            ? null
+            : new MailTarget(
+                mail.to(),
+                mail.server(),
+                mail.from(),
+                mail.user(),
+                mail.ca() == null ? null : "..."));
   }
 
   /// The command that sets it again.
@@ -51,7 +63,18 @@ public record HookOutline(
     if (match != null) {
       words.addAll(List.of("--match", match));
     }
-    words.addAll(List.of(webhook ? "--url" : "--command", target));
+    if (mail == null) {
+      words.addAll(List.of(webhook ? "--url" : "--command", target));
+    } else {
+      mail.to().forEach(to -> words.addAll(List.of("--mail", to)));
+      words.addAll(List.of("--mail-server", mail.server(), "--mail-from", mail.from()));
+      if (mail.user() != null) {
+        words.addAll(List.of("--mail-user", mail.user(), "--mail-password-file", "..."));
+      }
+      if (mail.ca() != null) {
+        words.addAll(List.of("--mail-ca", "..."));
+      }
+    }
     if (timeoutSeconds != HookHandlers.DEFAULT_TIMEOUT.toSeconds()) {
       words.addAll(List.of("--timeout", timeoutSeconds + "s"));
     }

@@ -13,11 +13,17 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
+import tools.jackson.databind.node.ObjectNode;
 
 /// The hooks of a home: one JSON file each in `hooks/`, readable only by their owner.
 final class HookStore {
+
+  private static final String PASSWORD = "mailPassword";
 
   private final RecordFolder folder;
 
@@ -33,8 +39,28 @@ final class HookStore {
     return folder.file(Names.check("hook", name));
   }
 
-  void put(Hook hook) throws IOException {
-    folder.write(Names.check("hook", hook.name()), ApiJson.indented(hook) + "\n");
+  /// @param password of its mail server
+  void put(Hook hook, @Nullable String password) throws IOException {
+    ObjectNode json = (ObjectNode) ApiJson.tree(hook);
+    folder.write(
+        Names.check("hook", hook.name()),
+        ApiJson.indented(password == null ? json : json.put(PASSWORD, password)) + "\n");
+  }
+
+  /// Null if it has none.
+  @Nullable String password(String name) throws IOException {
+    try {
+      return ApiJson.mapper()
+          .readTree(Files.readString(file(name)))
+          .path(PASSWORD)
+          .stringValue(null);
+    } catch (JacksonException _) { // Its message would quote the file.
+      throw new IOException(file(name) + " is not a valid hook; delete it and set the hook again");
+    }
+  }
+
+  boolean has(String name) {
+    return Files.exists(file(name));
   }
 
   Hook require(String name) throws IOException {
@@ -86,7 +112,8 @@ final class HookStore {
     try {
       Hook hook = ApiJson.read(Files.readString(file), Hook.class);
       if (!file.endsWith(hook.name() + folder.suffix())
-          || (hook.command() == null) == (hook.url() == null)) {
+          || Stream.of(hook.command(), hook.url(), hook.mail()).filter(Objects::nonNull).count()
+              != 1) {
         throw new IOException(file + " is not a valid hook; delete it and set the hook again");
       }
       return hook;

@@ -5,6 +5,8 @@ import io.varve.api.hook.Hook;
 import io.varve.api.hook.HookEvent;
 import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -13,14 +15,22 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Sends failures to the home's failure hooks. A failure that persists is sent once a day, and one
-/// that could not be delivered is sent with its next occurrence.
+/// that could not be delivered waits in [Deliveries] for the next call, even if it has gone by
+/// then.
 public final class Notifier {
   private static final Duration REPEAT = Duration.ofDays(1);
 
@@ -37,7 +47,9 @@ public final class Notifier {
   static synchronized List<String> send(
       OperationContext context, List<Failure> failures, List<FindingHooks.Open> gone) {
     List<String> problems = new ArrayList<>();
-    if (failures.isEmpty() && gone.isEmpty()) {
+    Deliveries deliveries = new Deliveries(context);
+    Map<String, Deliveries.Failing> waiting = deliveries.waiting(problems::add);
+    if (failures.isEmpty() && gone.isEmpty() && waiting.isEmpty()) {
       return problems;
     }
     HookStore store = new HookStore(context.home());
@@ -55,16 +67,34 @@ public final class Notifier {
       gone.stream()
           .filter(each -> each.hook().equals(hook.name()))
           .forEach(each -> sent.remove(key(hook, each.failure())));
-      List<Failure> due =
-          failures.stream()
-              .filter(each -> matches(hook, each, vms))
-              .filter(each -> !sent.containsKey(key(hook, each)))
-              .toList();
-      String problem = due.isEmpty() ? null : call(context, due).run(hook);
+      Deliveries.Failing earlier = waiting.get(hook.name());
+      Map<String, Failure> due = new LinkedHashMap<>();
+      Stream.ofNullable(earlier)
+          .flatMap(each -> each.alerts().stream())
+          .forEach(each -> due.put(key(hook, each), each));
+      Set<String> current = new HashSet<>();
+      for (Failure each : failures) {
+        // A hook that works again needs no alert about its own failure.
+        boolean own =
+            earlier != null
+                && each.cause().step() == FailureCause.Step.HOOK
+                && each.message().contains("hook '%s'".formatted(hook.name()));
+        if (!own && matches(hook, each, vms) && !sent.containsKey(key(hook, each))) {
+          due.put(key(hook, each), each);
+          current.add(key(hook, each));
+        }
+      }
+      if (due.isEmpty()) {
+        continue;
+      }
+      List<Failure> alerts = List.copyOf(due.values());
+      String problem = call(context, alerts, earlier == null ? null : earlier.since()).run(hook);
       if (problem == null) {
-        due.forEach(each -> sent.put(key(hook, each), now));
+        current.forEach(key -> sent.put(key, now));
+        deliveries.forget(hook, problems::add);
       } else {
         problems.add(problem);
+        deliveries.failed(hook, problem, alerts, problems::add);
       }
     }
     StringBuilder text = new StringBuilder();
@@ -84,7 +114,9 @@ public final class Notifier {
         || failure.affects().stream().anyMatch(each -> pattern.matchesFailure(each, vms));
   }
 
-  private static HookCall call(OperationContext context, List<Failure> failures) {
+  /// @param delayed when the first attempt has failed; null if this is the first
+  private static HookCall call(
+      OperationContext context, List<Failure> failures, @Nullable Instant delayed) {
     String text =
         failures.stream()
             .map(each ->
@@ -94,7 +126,21 @@ public final class Notifier {
                     + (each.cure().isEmpty() ? "" : "\n  " + each.cure()))
             .collect(Collectors.joining("\n"));
     return new HookCall(context, Enums.word(HookEvent.FAILURE))
-        .with("text", text)
+        .with(
+            "summary",
+            "%s: %s"
+                .formatted(
+                    Count.of(failures.size(), "failure"),
+                    failures.stream()
+                        .map(Failure::subject)
+                        .distinct()
+                        .collect(Collectors.joining(", "))))
+        .with(
+            "text",
+            delayed == null
+                ? text
+                : "%s\nThis alert could not be delivered since %s. For the present state, run: varve status"
+                    .formatted(text, delayed.truncatedTo(ChronoUnit.SECONDS)))
         .with("failures", failures);
   }
 

@@ -16,6 +16,7 @@ import io.varve.engine.replica.Destination;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
+import io.varve.ops.goal.FailedDrills;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.Destinations;
@@ -58,7 +59,10 @@ public final class HostDrill {
     if (source.isLocalPool() && source.name().equals(request.pool())) {
       throw ApiException.usage("a drill does not write to its source", "name another `pool`");
     }
-    return new HostDrill(request, context).run();
+    HostDrill drill = new HostDrill(request, context);
+    DrillReport report = drill.run();
+    new FailedDrills(context.home()).record(request, report);
+    return report;
   }
 
   private DrillReport run() throws IOException {

@@ -62,6 +62,11 @@ enum Metric {
   VM_VERIFIED_TIMESTAMP_SECONDS("When a snapshot of the VM last passed a boot test.", "pool", "vm"),
   VM_RESTORE_INTERRUPTED(
       "For each unfinished restore: 1 if no process is working on it.", "pool", "vm"),
+  VM_RUN_FAILED(
+      "1 if the runs of the last 26 hours have left the VM without its snapshot or backup.", "vm"),
+  VM_RUN_DURATION_SECONDS("The time that those runs have spent on the VM.", "vm"),
+  VM_RUN_READ_BYTES("What those runs have read from the VM.", "vm"),
+  VM_RUN_STORED_BYTES("What those runs have stored for the VM.", "vm"),
   JOBS("Jobs in each state, other than done and cancelled.", "pool", "state"),
   CLUSTER_QUORUM("1 if this host is part of a live majority of its cluster."),
   CLUSTER_MEMBER_UP("1 if the member's server is alive. Absent without a quorum.", "host", "role"),

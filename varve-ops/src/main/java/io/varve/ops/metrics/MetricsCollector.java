@@ -6,6 +6,8 @@ import io.varve.api.backup.RepositoryLock;
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.recovery.VerificationSchedule;
+import io.varve.api.run.Run;
+import io.varve.api.run.RunVm;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.AttentionKind;
 import io.varve.api.system.SubjectKind;
@@ -32,6 +34,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.copy.Absences;
@@ -44,8 +47,12 @@ import io.varve.ops.health.LastScrape;
 import io.varve.ops.health.Promises;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryLocks;
+import io.varve.ops.run.RunHistory;
+import io.varve.ops.run.RunText;
+import io.varve.ops.run.VmPeriod;
 import io.varve.ops.sharing.OwnerHosts;
 import java.io.File;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -63,6 +70,9 @@ import org.jspecify.annotations.Nullable;
 public final class MetricsCollector {
   /// Several runs of the upkeep timer. A snapshot that fails stays due.
   private static final Duration SCHEDULE_DELAY = Duration.ofMinutes(30);
+
+  /// A day, with some slack.
+  private static final Duration LAST_NIGHT = Duration.ofHours(26);
 
   private final OperationContext context;
   private final Varve varve;
@@ -106,6 +116,7 @@ public final class MetricsCollector {
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
     attempt("recovery", this::recovery);
+    attempt("runs", this::runs);
     for (RepositoryLock lock : RepositoryLocks.states(context)) {
       add(
           Metric.REPOSITORY_LOCKED_UNTIL_TIMESTAMP_SECONDS,
@@ -119,6 +130,29 @@ public final class MetricsCollector {
     add(Metric.METRICS_TIMESTAMP_SECONDS, Map.of(), inventory.time());
     failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
     return samples.entrySet().stream().map(each -> each.getKey().with(each.getValue())).toList();
+  }
+
+  private void runs() {
+    try {
+      List<Run> ended =
+          new RunHistory(context)
+              .since(inventory.time().minus(LAST_NIGHT)).stream()
+                  .filter(run -> !run.state().isActive())
+                  .toList();
+      for (VmPeriod period : VmPeriod.of(ended)) {
+        RunVm vm = period.total();
+        Map<String, String> labels = Map.of("vm", vm.name());
+        add(Metric.VM_RUN_FAILED, labels, !vm.state().hasSucceeded());
+        add(
+            Metric.VM_RUN_DURATION_SECONDS,
+            labels,
+            RunText.duration(vm.started(), vm.ended()).toSeconds());
+        add(Metric.VM_RUN_READ_BYTES, labels, vm.readBytes());
+        add(Metric.VM_RUN_STORED_BYTES, labels, vm.storedBytes());
+      }
+    } catch (IOException e) {
+      fail("runs", Problems.of(e).detail());
+    }
   }
 
   private void findings(Findings found) {

@@ -6,6 +6,7 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.ops.OperationContext;
+import io.varve.ops.RunLog;
 import io.varve.ops.copy.DirectUpkeep;
 import io.varve.ops.health.UpkeepFailure;
 import io.varve.ops.hook.Failure;
@@ -14,6 +15,7 @@ import io.varve.ops.sharing.SharedUpkeep;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /// Runs the schedule of one VM as a step of its protection.
@@ -27,15 +29,21 @@ final class DueSnapshot {
   /// @param pool one of the VM's
   static String take(OperationContext context, String name, String pool) {
     List<UpkeepEvent> events = new ArrayList<>();
-    try (DirectUpkeep backups = new DirectUpkeep(context)) {
+    Consumer<UpkeepEvent> listener =
+        event -> {
+          events.add(event);
+          context.run().event(event);
+        };
+    try (RunLog.Work _ = context.run().work("VM " + name);
+        DirectUpkeep backups = new DirectUpkeep(context)) {
       context
           .internals()
           .vmSchedules()
           .runFor(
               name,
-              OptionalQuiescing.excusing(context, events::add),
+              OptionalQuiescing.excusing(context, listener),
               SharedUpkeep.snapshotHooks(context, context::warn),
-              backups.reportingTo(events::add));
+              backups.reportingTo(listener));
     }
     List<Failure> failures =
         events.stream()

@@ -180,7 +180,7 @@ record ReplicaSteps(
           Problem.of(
               422,
               Problems.of(e).code(),
-              "cannot replicate to %s: %s".formatted(to, e.reason()),
+              "cannot %s to %s: %s".formatted(CopyKind.at(to.toString()).verb(), to, e.reason()),
               ("Connect once with ssh to accept the host key, check that the pool exists there, and"
                       + " add these lines to ~/.ssh/authorized_keys of %s:%n%s")
                   .formatted(remote.host(), String.join("\n", keys))),

@@ -2,10 +2,12 @@
 package io.varve.ops.schedule;
 
 import io.varve.api.Problem;
+import io.varve.api.backup.BackupOperations;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -32,7 +34,13 @@ record UpkeepAudit(OperationContext context) {
 
   void replicated(String to, UpkeepEvent event) {
     switch (event.kind()) {
-      case COPIED, FAILED -> write("replication to " + to, CopyOperations.SEND.id(), event);
+      case COPIED, FAILED ->
+          write(
+              CopyKind.at(to).process() + " to " + to,
+              CopyKind.at(to) == CopyKind.BACKUP
+                  ? BackupOperations.CREATE.id()
+                  : CopyOperations.SEND.id(),
+              event);
       default -> {}
     }
   }

@@ -3,6 +3,7 @@ package io.varve.ops.schedule;
 
 import io.varve.api.Problem;
 import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.FailureCause;
@@ -15,8 +16,10 @@ import io.varve.ops.health.Checks;
 import io.varve.ops.health.Findings;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.FindingHooks;
+import io.varve.ops.hook.NightReports;
 import io.varve.ops.hook.Notifier;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -45,14 +48,23 @@ final class UpkeepLog {
 
   private boolean unsent;
 
+  /// When the schedules were last run.
+  private volatile Instant checked;
+
   /// The events of earlier rounds. A long upkeep reports a lasting condition once.
   private Set<UpkeepEvent> earlier = Set.of();
 
   UpkeepLog(OperationContext context, boolean dryRun) {
     this.context = context;
     this.dryRun = dryRun;
+    this.checked = context.clock().instant();
     this.audit = new UpkeepAudit(context);
     this.drives = new AbsentDrives(context);
+    context.run().leaveFailuresToEvents();
+  }
+
+  void runningSchedules() {
+    checked = context.clock().instant();
   }
 
   synchronized void nextRound() {
@@ -65,7 +77,16 @@ final class UpkeepLog {
   }
 
   /// Returns false if an earlier round has reported the same, or if its destination may be away.
-  synchronized boolean report(UpkeepEvent event) {
+  boolean report(UpkeepEvent event) {
+    boolean reported = collect(event);
+    // Replication reports on each upkeep that nothing has changed.
+    if (reported && event.kind() != UpkeepEvent.Kind.UNCHANGED) {
+      context.run().event(event);
+    }
+    return reported;
+  }
+
+  private synchronized boolean collect(UpkeepEvent event) {
     if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
       FailureCause cause = Objects.requireNonNullElse(event.cause(), FailureCause.UNKNOWN);
       AbsentDrives.Absent drive = lookUp(() -> drives.explain(event.subject(), cause));
@@ -122,6 +143,9 @@ final class UpkeepLog {
 
   /// Reports and audits an event.
   void scheduled(UpkeepEvent event) {
+    if (event.kind() == UpkeepEvent.Kind.UNCHANGED) {
+      context.run().event(event);
+    }
     if (report(event) && !dryRun) {
       audit.scheduled(event);
     }
@@ -152,9 +176,19 @@ final class UpkeepLog {
     List<Failure> known = failures();
     Findings found = Checks.afterUpkeep(context, pool, known);
     List<Failure> urgent = found.failures();
+    Findings first = found;
     FindingHooks.update(
-            context, urgent, (each, relevant) -> !complete || found.mayPersist(each, relevant))
+            context, urgent, (each, relevant) -> !complete || first.mayPersist(each, relevant))
         .forEach(this::hookFailed);
+    boolean retried =
+        urgent.stream().anyMatch(each -> each.code() == FindingCode.ALERT_UNDELIVERED);
+    if (retried && failures().equals(known)) {
+      found = Checks.afterUpkeep(context, pool, known);
+      urgent = found.failures();
+    }
+    if (complete && !context.caller().isLimitedToPools()) {
+      new NightReports(context, checked, found.items()).sendIfDue().forEach(this::hookFailed);
+    }
     if (complete && pool == null && urgent.isEmpty() && failures().isEmpty()) {
       FindingHooks.upkeepOk(context).forEach(this::hookFailed);
     }
@@ -193,6 +227,7 @@ final class UpkeepLog {
     UpkeepEvent event = UpkeepEvent.failed("hooks", cause, text, "");
     if (!events.contains(event)) {
       events.add(event);
+      context.run().event(event);
       context.event(ScheduleResults.of(event));
     }
   }

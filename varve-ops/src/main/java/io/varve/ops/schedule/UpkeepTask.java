@@ -21,6 +21,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.health.TakeoverReadiness;
 import io.varve.ops.health.UpkeepRecord;
 import io.varve.ops.hook.HookCoverage;
@@ -30,6 +31,7 @@ import io.varve.ops.job.StalledJobs;
 import io.varve.ops.machine.LibvirtWarnings;
 import io.varve.ops.policy.OptionalQuiescing;
 import io.varve.ops.pool.SpaceHistory;
+import io.varve.ops.run.RunHistory;
 import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.SharedUpkeep;
 import java.io.IOException;
@@ -93,6 +95,7 @@ final class UpkeepTask {
     UpkeepWork work = new UpkeepWork(context, pool, log);
     try (work) {
       if (!dryRun) {
+        settleRuns();
         attempt("settings", this::refreshSettings);
       }
       if (pool == null) {
@@ -151,6 +154,14 @@ final class UpkeepTask {
         findings);
   }
 
+  private void settleRuns() {
+    try {
+      RunHistory.settle(context);
+    } catch (IOException e) {
+      context.warn("an interrupted run is not in the audit log yet: " + Problems.of(e).detail());
+    }
+  }
+
   private List<AttentionItem> check(boolean complete) throws IOException {
     return surviveHang(() -> log.check(pool, complete));
   }
@@ -184,6 +195,7 @@ final class UpkeepTask {
   private List<UpkeepEvent> runSchedules() throws IOException {
     // A long upkeep runs the schedules repeatedly.
     Internals.of(varve).renewHostView();
+    log.runningSchedules();
     if (!dryRun) {
       log.attempt("VMs", new DriftUpkeep(context, pool, log)::run);
     }

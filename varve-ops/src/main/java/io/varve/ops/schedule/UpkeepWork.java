@@ -18,6 +18,7 @@ import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.RunLog;
 import io.varve.ops.copy.DirectUpkeep;
 import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.hook.Failure;
@@ -237,6 +238,7 @@ final class UpkeepWork implements AutoCloseable {
           && !(pull.direct() && caring.get() > 0)
           && !queue.has(task -> task.covers(lane, pull.disks()))
           && pulling.add(pull.vm())) {
+        context.run().expect("VM " + pull.vm());
         tasks.add(
             new Task(
                 lane,
@@ -254,7 +256,7 @@ final class UpkeepWork implements AutoCloseable {
   private void pull(VmSchedules.Pull pull) throws IOException {
     String vm = pull.vm();
     List<UpkeepEvent> events = new ArrayList<>();
-    try {
+    try (RunLog.Work _ = context.run().work("VM " + vm)) {
       Consumer<UpkeepEvent> listener = log::scheduled;
       log.attempt(
           "VM " + vm,

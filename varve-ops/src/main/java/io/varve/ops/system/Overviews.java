@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.system;
 
+import io.varve.api.Permission;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.protection.Domain;
 import io.varve.api.protection.Status;
@@ -13,6 +14,7 @@ import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
 import io.varve.api.system.ShowOverview;
 import io.varve.api.system.SubjectKind;
+import io.varve.api.system.Verdict;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.VmSnapshot;
 import io.varve.api.vm.VmStatus;
@@ -34,11 +36,13 @@ import io.varve.ops.health.Gaps;
 import io.varve.ops.health.Inventory;
 import io.varve.ops.health.ProtectionIndex;
 import io.varve.ops.health.SnapshotHistory;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.CopyPlacement;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.repository.RepositoryVerifications;
+import io.varve.ops.vm.VmAddresses;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -95,16 +99,21 @@ public final class Overviews {
     Page<Supplier<OverviewRow>> page =
         Page.of(overview.rows(new NameFilter(request.match())), request.limit(), request.offset());
     List<PoolSummary> pools = overview.pools();
+    List<OverviewRow> rows = page.items().stream().map(Supplier::get).toList();
+    List<AttentionItem> attention =
+        Checks.run(context, overview.inventory, overview.withSpace ? overview.history : null)
+            .items();
+    boolean whole = request.match() == null && page.total() == null;
     Overview result =
         new Overview(
             overview.inventory.time(),
             pools,
-            page.items().stream().map(Supplier::get).toList(),
-            Checks.run(context, overview.inventory, overview.withSpace ? overview.history : null)
-                .items(),
+            rows,
+            attention,
             page.total(),
             hostName(context),
-            AwayChecks.drives(context, overview.inventory));
+            AwayChecks.drives(context, overview.inventory),
+            whole ? overview.verdict(rows, overview.domains(new Gaps()), attention) : null);
     overview
         .figures
         .all()
@@ -116,12 +125,14 @@ public final class Overviews {
   }
 
   /// The VMs of the overview, without the figures that read the indexes of layers.
-  public static Status status(OperationContext context, Supplier<List<Domain>> domains) {
+  public static Status status(OperationContext context) {
     Overviews overview = new Overviews(context, false);
     Inventory inventory = overview.inventory;
     List<PoolSummary> pools = overview.pools();
     List<AttentionItem> attention = Checks.run(context, inventory, null).items();
-    List<Domain> unregistered = overview.figures.list("domains", domains);
+    List<Domain> unregistered = overview.domains(overview.figures);
+    List<OverviewRow> rows =
+        inventory.vms().stream().map(vm -> overview.row(vm, overview.disks(vm))).toList();
     if (attention.stream().noneMatch(item -> item.code() == FindingCode.HYPERVISOR_UNREACHABLE)) {
       overview
           .figures
@@ -131,14 +142,38 @@ public final class Overviews {
     return new Status(
         attention.stream().noneMatch(AttentionItem::urgent),
         inventory.time(),
-        inventory.vms().stream().map(vm -> overview.row(vm, overview.disks(vm))).toList(),
+        rows,
         pools,
         attention,
-        unregistered,
+        Objects.requireNonNullElse(unregistered, List.of()),
         RepositoryLocks.states(context),
         AwayChecks.drives(context, inventory),
         VerificationHandlers.lastDrill(context),
-        RepositoryVerifications.list(context));
+        RepositoryVerifications.list(context),
+        overview.verdict(rows, unregistered, attention));
+  }
+
+  private Verdict verdict(
+      List<OverviewRow> rows, @Nullable List<Domain> domains, List<AttentionItem> attention) {
+    return new Verdicts(context, placement)
+        .of(rows.stream().filter(row -> row.kind() == SubjectKind.VM).toList(), domains, attention);
+  }
+
+  /// Null if they cannot be listed, which `gaps` records.
+  private @Nullable List<Domain> domains(Gaps gaps) {
+    int known = gaps.all().size();
+    List<Domain> all =
+        gaps.list(
+            "domains",
+            () -> context.caller().has(Permission.ADMINISTER) ? unregistered(context) : List.of());
+    return gaps.all().size() == known ? all : null;
+  }
+
+  public static List<Domain> unregistered(OperationContext context) {
+    return new LibvirtDomains(context)
+        .unregistered().stream()
+            .map(address -> new Domain(address.substring(VmAddresses.LIBVIRT.length())))
+            .toList();
   }
 
   private static @Nullable String hostName(OperationContext context) {

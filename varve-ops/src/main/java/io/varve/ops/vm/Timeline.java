@@ -108,7 +108,7 @@ final class Timeline {
       sources.add(
           new TimelineSource(
               from.toString(),
-              "this host does not replicate there automatically",
+              "this host does not update it automatically",
               "List its states: varve replica vms " + ShellWord.of(from.toString())));
       return;
     }

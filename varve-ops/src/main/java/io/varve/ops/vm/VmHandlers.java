@@ -204,7 +204,7 @@ public final class VmHandlers {
         .toList();
   }
 
-  private static TakenVmSnapshot snapshot(SnapshotVm request, OperationContext context)
+  public static TakenVmSnapshot snapshot(SnapshotVm request, OperationContext context)
       throws IOException {
     SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
     Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());

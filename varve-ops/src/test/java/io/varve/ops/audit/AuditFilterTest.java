@@ -32,7 +32,8 @@ class AuditFilterTest {
         List.of(pool),
         AuditRecord.Outcome.of(problem),
         null,
-        problem);
+        problem,
+        List.of());
   }
 
   private static Stream<AuditRecord> found(
@@ -71,7 +72,8 @@ class AuditFilterTest {
             List.of("main"),
             DONE.outcome(),
             null,
-            null);
+            null,
+            List.of());
     assertThat(List.of("main/web", "other/web", "main/db"))
         .filteredOn(search ->
             new AuditFilter(

@@ -35,7 +35,8 @@ class AuditLogTest {
         List.of(),
         AuditRecord.Outcome.SUCCEEDED,
         null,
-        null);
+        null,
+        List.of());
   }
 
   @Test

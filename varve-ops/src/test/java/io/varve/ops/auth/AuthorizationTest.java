@@ -47,7 +47,8 @@ class AuthorizationTest {
         List.of(pools),
         AuditRecord.Outcome.SUCCEEDED,
         null,
-        null);
+        null,
+        List.of());
   }
 
   @Test

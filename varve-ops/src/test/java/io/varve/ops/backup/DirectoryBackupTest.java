@@ -270,7 +270,20 @@ class DirectoryBackupTest {
 
     bed.ops.call(
         HookOperations.SET,
-        new SetHook("mail", HookEvent.FAILURE, "shop", "cat >>failures", null, null, false));
+        new SetHook(
+            "mail",
+            HookEvent.FAILURE,
+            "shop",
+            "cat >>failures",
+            null,
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
     Files.move(directory, folder.resolve("unmounted"));
     assertThat(bed.upkeep().exitCode()).isOne();
     assertThat(bed.folder.resolve("home/failures"))

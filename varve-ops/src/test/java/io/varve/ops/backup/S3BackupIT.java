@@ -186,7 +186,20 @@ class S3BackupIT {
     server.request("DELETE", pack).ok();
     bed.ops.call(
         HookOperations.SET,
-        new SetHook("mail", HookEvent.FAILURE, null, "cat >>failures", null, null, false));
+        new SetHook(
+            "mail",
+            HookEvent.FAILURE,
+            null,
+            "cat >>failures",
+            null,
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
     assertThat(bed.upkeep().exitCode()).isOne();
     assertThat(bed.folder.resolve("home/failures"))
         .content()

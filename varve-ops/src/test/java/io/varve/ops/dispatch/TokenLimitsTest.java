@@ -59,7 +59,8 @@ class TokenLimitsTest {
             List.of(),
             AuditRecord.Outcome.FAILED,
             null,
-            null);
+            null,
+            List.of());
     for (long bytes = 0; bytes < TokenLimits.AUDIT_BYTES_PER_DAY; bytes += 16_000) {
       limits.charge(TOKEN, record, true);
     }

@@ -463,7 +463,9 @@ class ChecksTest {
         .client(OpsBed.ADMIN)
         .call(
             HookOperations.SET,
-            new SetHook("h", on, match, command, null, null, required),
+            new SetHook(
+                "h", on, match, command, null, null, required, List.of(), null, null, null, null,
+                null),
             Observer.NONE);
   }
 

@@ -63,7 +63,11 @@ class HooksTest {
   }
 
   private void hook(String name, HookEvent on, String command, boolean required) {
-    bed.call(HookOperations.SET, new SetHook(name, on, null, command, null, null, required));
+    bed.call(
+        HookOperations.SET,
+        new SetHook(
+            name, on, null, command, null, null, required, List.of(), null, null, null, null,
+            null));
   }
 
   private List<String> upkeepIn(Duration time) {
@@ -88,7 +92,20 @@ class HooksTest {
     hook("b", HookEvent.AFTER_SNAPSHOT, record, false);
     bed.call(
         HookOperations.SET,
-        new SetHook("c", HookEvent.BEFORE_SNAPSHOT, "db*", record, null, null, false));
+        new SetHook(
+            "c",
+            HookEvent.BEFORE_SNAPSHOT,
+            "db*",
+            record,
+            null,
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
     bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, true));
     assertThat(upkeepIn(Duration.ZERO)).isEmpty();
     assertThat(Files.readAllLines(log))
@@ -111,7 +128,20 @@ class HooksTest {
   void aHookThatHangsIsStopped() {
     bed.call(
         HookOperations.SET,
-        new SetHook("a", HookEvent.BEFORE_SNAPSHOT, null, "sleep 600", null, "1s", false));
+        new SetHook(
+            "a",
+            HookEvent.BEFORE_SNAPSHOT,
+            null,
+            "sleep 600",
+            null,
+            "1s",
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
     assertThat(upkeepIn(Duration.ZERO)).containsExactly("hook 'a' was stopped after 1 s");
     assertThat(snapshots()).isEqualTo(1);
   }
@@ -137,7 +167,21 @@ class HooksTest {
     try (ServerSocket server = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
       String url = "http://127.0.0.1:%d/token-123".formatted(server.getLocalPort());
       bed.call(
-          HookOperations.SET, new SetHook("chat", HookEvent.FAILURE, null, null, url, null, false));
+          HookOperations.SET,
+          new SetHook(
+              "chat",
+              HookEvent.FAILURE,
+              null,
+              null,
+              url,
+              null,
+              false,
+              List.of(),
+              null,
+              null,
+              null,
+              null,
+              null));
       CompletableFuture<String> body = CompletableFuture.supplyAsync(() -> answer(server, 204));
       bed.call(HookOperations.TEST, new NameHook("chat"));
       assertThat(body.get()).contains("\"event\":\"test\"");
@@ -167,7 +211,20 @@ class HooksTest {
   @Test
   void onlyAnAdministratorSetsOneAndAWorldWritableOneIsNotRun() throws IOException {
     SetHook request =
-        new SetHook("a", HookEvent.BEFORE_SNAPSHOT, null, "echo ran >> log", null, null, false);
+        new SetHook(
+            "a",
+            HookEvent.BEFORE_SNAPSHOT,
+            null,
+            "echo ran >> log",
+            null,
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null);
     assertThatThrownBy(() -> bed.call(OpsBed.token(Role.OPERATOR), HookOperations.SET, request))
         .hasMessageContaining("admin");
     bed.call(HookOperations.SET, request);
@@ -207,7 +264,13 @@ class HooksTest {
               "printf " + i + " >> log",
               null,
               null,
-              true));
+              true,
+              List.of(),
+              null,
+              null,
+              null,
+              null,
+              null));
     }
     assertThat(upkeepIn(Duration.ZERO)).singleElement().asString().contains("h4");
     assertThat(log).hasContent("0123");
@@ -274,7 +337,20 @@ class HooksTest {
   void aHookForADiskGetsTheFailureOfItsPoolOnce() throws IOException {
     bed.call(
         HookOperations.SET,
-        new SetHook("shop", HookEvent.FAILURE, "main/shop", "cat >> log", null, null, false));
+        new SetHook(
+            "shop",
+            HookEvent.FAILURE,
+            "main/shop",
+            "cat >> log",
+            null,
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
     Files.move(folder.resolve("main"), folder.resolve("unplugged"));
     upkeepWithoutWrites();
     assertThat(log).content().containsOnlyOnce("\"code\"").contains("pool-unavailable");

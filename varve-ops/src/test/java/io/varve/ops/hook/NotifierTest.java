@@ -27,7 +27,20 @@ class NotifierTest {
       String command = "echo \"$VARVE_HOOK_TEXT\" >> log";
       bed.call(
           HookOperations.SET,
-          new SetHook("log", HookEvent.FAILURE, null, command, null, null, false));
+          new SetHook(
+              "log",
+              HookEvent.FAILURE,
+              null,
+              command,
+              null,
+              null,
+              false,
+              List.of(),
+              null,
+              null,
+              null,
+              null,
+              null));
 
       for (Failure failure :
           List.of(

@@ -62,7 +62,19 @@ final class DriveBed implements AutoCloseable {
       host.call(
           HookOperations.SET,
           new SetHook(
-              Enums.word(event), event, null, "(cat; echo) >>" + log(event), null, null, false));
+              Enums.word(event),
+              event,
+              null,
+              "(cat; echo) >>" + log(event),
+              null,
+              null,
+              false,
+              List.of(),
+              null,
+              null,
+              null,
+              null,
+              null));
     }
   }
 

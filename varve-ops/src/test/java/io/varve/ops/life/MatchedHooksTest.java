@@ -59,7 +59,11 @@ class MatchedHooksTest {
   private void hook(HookEvent event, String label, String match) {
     String name = Enums.word(event) + "-" + label;
     String command = "echo %s >>%s".formatted(name, log);
-    host.call(HookOperations.SET, new SetHook(name, event, match, command, null, null, false));
+    host.call(
+        HookOperations.SET,
+        new SetHook(
+            name, event, match, command, null, null, false, List.of(), null, null, null, null,
+            null));
   }
 
   private List<String> callsOfNextDay() throws IOException {
@@ -107,7 +111,20 @@ class MatchedHooksTest {
         .forEach(host.varve.schedules()::set);
     host.call(
         HookOperations.SET,
-        new SetHook("flush", HookEvent.BEFORE_SNAPSHOT, "db", "exit 1", null, null, true));
+        new SetHook(
+            "flush",
+            HookEvent.BEFORE_SNAPSHOT,
+            "db",
+            "exit 1",
+            null,
+            null,
+            true,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
 
     assertThat(callsOfNextDay())
         .containsExactlyInAnyOrder("failure-all", "failure-db", "failure-web", "failure-disk");

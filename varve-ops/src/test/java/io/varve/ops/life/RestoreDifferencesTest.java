@@ -148,10 +148,11 @@ final class RestoreDifferencesTest {
   void acceptingRestoresNothing() {
     restore(all());
     assertThatThrownBy(
-            () -> host.call(RestoreOperations.ACCEPT, new AcceptRestore("nas:other", false)))
+            () -> host.call(RestoreOperations.ACCEPT, new AcceptRestore("nas:other", false, false)))
         .isInstanceOf(ApiException.class);
     assertThat(
-            host.call(RestoreOperations.ACCEPT, new AcceptRestore(Site.VAULT, true)).differences())
+            host.call(RestoreOperations.ACCEPT, new AcceptRestore(Site.VAULT, true, false))
+                .differences())
         .hasSize(1);
 
     follow(finding().alternatives().getLast());

@@ -224,7 +224,7 @@ final class RetentionLife {
     }
     if (!site.known().containsAll(DESTINATIONS)) {
       editRule(Map.of("to", site.known(), "away", away()));
-      site.host.call(RestoreOperations.ACCEPT, new AcceptRestore(from, false));
+      site.host.call(RestoreOperations.ACCEPT, new AcceptRestore(from, false, false));
     }
     upkeep();
     check();

@@ -141,7 +141,8 @@ public final class TokenAuthenticator implements Authenticator {
               List.of(),
               AuditRecord.Outcome.DENIED,
               null,
-              failure.problem());
+              failure.problem(),
+              List.of());
       failureRecords.charge(LOGIN, AuditLog.sizeOf(record));
       audit.append(record);
     } catch (IOException e) {

@@ -241,7 +241,8 @@ final class Admissions {
                   List.of(),
                   AuditRecord.Outcome.of(null),
                   ApiJson.tree(host),
-                  null));
+                  null,
+                  List.of()));
     } catch (IOException e) {
       node.log().warning("the audit log cannot be written: " + Problems.of(e).detail());
     }

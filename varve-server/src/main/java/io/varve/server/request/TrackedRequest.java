@@ -129,7 +129,8 @@ public final class TrackedRequest implements Observer {
         status.started(),
         end,
         result,
-        problem == null ? null : Failure.of(problem),
+        problem == null || state == State.DONE ? null : Failure.of(problem),
+        problem == null || state != State.DONE ? null : Failure.of(problem),
         List.copyOf(warnings));
   }
 
@@ -160,6 +161,7 @@ public final class TrackedRequest implements Observer {
         all.ended(),
         null,
         all.problem(),
+        all.failedPart(),
         all.warnings());
   }
 

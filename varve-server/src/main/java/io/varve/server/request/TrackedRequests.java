@@ -16,6 +16,7 @@ import io.varve.ops.Sha256;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.json.Outcome;
 import io.varve.ops.json.RecordFields;
 import io.varve.server.runtime.ServerLog;
 import java.io.IOException;
@@ -87,14 +88,22 @@ public final class TrackedRequests implements AutoCloseable {
   }
 
   public void register(Handlers handlers) {
-    handlers.add(TrackingOperations.LIST, (_, context) -> list(context));
+    handlers.add(TrackingOperations.LIST, (_, context) -> ActiveRuns.addTo(list(context), context));
     handlers.add(
         TrackingOperations.SHOW,
-        (request, context) -> find(request.operation(), context.caller()).status());
+        (request, context) -> {
+          TrackedRequest tracked = find(request.operation(), context.caller());
+          return tracked == null
+              ? ActiveRuns.require(request.operation(), context)
+              : tracked.status();
+        });
     handlers.add(
         TrackingOperations.CANCEL,
         (request, context) -> {
           TrackedRequest tracked = find(request.operation(), context.caller());
+          if (tracked == null) {
+            return ActiveRuns.cancel(request.operation(), context);
+          }
           tracked.cancel();
           return tracked.status();
         });
@@ -173,7 +182,7 @@ public final class TrackedRequests implements AutoCloseable {
       }
     }
     return new OperationStatus(
-        id, command, State.RUNNING, "", 0, 0, clock.instant(), null, null, null, List.of());
+        id, command, State.RUNNING, "", 0, 0, clock.instant(), null, null, null, null, List.of());
   }
 
   private static void requireSame(TrackedRequest earlier, String digest) {
@@ -222,12 +231,18 @@ public final class TrackedRequests implements AutoCloseable {
       Operation<Q, ?> operation, Q request, Caller caller, TrackedRequest tracked) {
     try {
       Response<?> response = dispatcher.dispatch(operation, request, caller, tracked.id(), tracked);
-      end(tracked, State.DONE, response.result(), null);
+      end(tracked, State.DONE, response.result(), Outcome.of(request, response).problem());
     } catch (RuntimeException | Error e) {
       if (closed) {
         end(tracked, State.INTERRUPTED, null, INTERRUPTED);
       } else {
-        end(tracked, tracked.isCancelled() ? State.CANCELLED : State.FAILED, null, Problems.of(e));
+        end(
+            tracked,
+            tracked.isCancelled() || Problems.of(e).code().equals("cancelled")
+                ? State.CANCELLED
+                : State.FAILED,
+            null,
+            Problems.of(e));
       }
     }
   }
@@ -276,13 +291,9 @@ public final class TrackedRequests implements AutoCloseable {
     return List.copyOf(listed.reversed());
   }
 
-  private synchronized TrackedRequest find(String id, Caller caller) throws IOException {
+  private synchronized @Nullable TrackedRequest find(String id, Caller caller) throws IOException {
     TrackedRequest request = requests().get(id);
-    if (request == null || !visibleTo(caller).test(request)) {
-      throw new ApiException(
-          Problem.of(404, "operation-not-found", "there is no operation " + id, null));
-    }
-    return request;
+    return request != null && visibleTo(caller).test(request) ? request : null;
   }
 
   private static Predicate<TrackedRequest> visibleTo(Caller caller) {

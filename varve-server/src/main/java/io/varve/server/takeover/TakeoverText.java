@@ -9,17 +9,10 @@ import java.util.Objects;
 /// The result of a takeover, for the server's log and the command line.
 public final class TakeoverText {
   /// The problem of a plain QEMU VM or a transient domain, which no takeover can define.
-  static final String NO_DEFINITION = "it has no persistent libvirt definition";
 
   private TakeoverText() {}
 
   /// False if a libvirt VM was not defined or, with `restart`, if any VM has a problem.
-  public static boolean isComplete(HostTakenOver result, boolean restart) {
-    return result.vms().stream()
-        .filter(vm -> vm.problem() != null)
-        .noneMatch(vm -> restart || (!vm.defined() && !NO_DEFINITION.equals(vm.problem())));
-  }
-
   public static List<String> lines(HostTakenOver result) {
     List<String> lines = new ArrayList<>();
     if (!result.fencing().isEmpty()) {

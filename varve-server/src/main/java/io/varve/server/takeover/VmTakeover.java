@@ -193,7 +193,7 @@ final class VmTakeover {
       if (mark.value().state() == VmState.TAKEN
           && mark.value().id() == null
           && results.stream().noneMatch(vm -> vm.name().equals(name))) {
-        String problem = unrecorded.getOrDefault(name, TakeoverText.NO_DEFINITION);
+        String problem = unrecorded.getOrDefault(name, HostTakenOver.NO_DEFINITION);
         results.add(new HostTakenOver.Vm(name, false, false, problem, null));
       }
     }

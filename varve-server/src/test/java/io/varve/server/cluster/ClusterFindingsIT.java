@@ -55,7 +55,20 @@ class ClusterFindingsIT {
     hookLog = folder.resolve("hook.log");
     h1.call(
         HookOperations.SET,
-        new SetHook("log", HookEvent.FAILURE, null, "/bin/cat >>" + hookLog, null, null, false));
+        new SetHook(
+            "log",
+            HookEvent.FAILURE,
+            null,
+            "/bin/cat >>" + hookLog,
+            null,
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
   }
 
   @AfterAll
@@ -72,7 +85,19 @@ class ClusterFindingsIT {
     h1.call(
         HookOperations.SET,
         new SetHook(
-            "flush", HookEvent.BEFORE_SNAPSHOT, null, program.toString(), null, null, false));
+            "flush",
+            HookEvent.BEFORE_SNAPSHOT,
+            null,
+            program.toString(),
+            null,
+            null,
+            false,
+            List.of(),
+            null,
+            null,
+            null,
+            null,
+            null));
 
     h1.command(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
 

@@ -91,7 +91,20 @@ class ClusterSettingsIT {
     bed.host(host)
         .command(
             HookOperations.SET,
-            new SetHook(name, HookEvent.BEFORE_SNAPSHOT, match, command, null, null, true));
+            new SetHook(
+                name,
+                HookEvent.BEFORE_SNAPSHOT,
+                match,
+                command,
+                null,
+                null,
+                true,
+                List.of(),
+                null,
+                null,
+                null,
+                null,
+                null));
   }
 
   private List<String> hooks(int host) {

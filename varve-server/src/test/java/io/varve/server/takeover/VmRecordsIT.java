@@ -99,7 +99,19 @@ class VmRecordsIT {
         .call(
             HookOperations.SET,
             new SetHook(
-                "tell", HookEvent.FAILURE, null, "/bin/cat >>" + notifications, null, null, false));
+                "tell",
+                HookEvent.FAILURE,
+                null,
+                "/bin/cat >>" + notifications,
+                null,
+                null,
+                false,
+                List.of(),
+                null,
+                null,
+                null,
+                null,
+                null));
   }
 
   @AfterAll

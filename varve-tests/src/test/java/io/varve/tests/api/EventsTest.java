@@ -78,7 +78,8 @@ class EventsTest extends ApiTest {
                   List.of(pool),
                   AuditRecord.Outcome.SUCCEEDED,
                   Map.of("path", "/guest/file"),
-                  null));
+                  null,
+                  List.of()));
       if (pool.equals("p")) {
         expected.add(id);
       }

@@ -225,7 +225,7 @@ class DirectRestoreIT {
     interruptAt("mirrors");
     assertThat(vms.fails("vm restore --abort web --yes")).contains("partly restored");
     // The killed process also leaves the hold of its own reading.
-assertThat(holds()).isEqualTo(3);
+    assertThat(holds()).isEqualTo(3);
     vms.ok("vm revert web@before-restore --to-original --yes");
     MirrorBed.assertEqual(vms.contents("web"), present);
     assertThat(holds()).isZero();

@@ -129,6 +129,19 @@ class DrillIT {
   }
 
   @Test
+  void aGuestThatCannotSignalItsBootIsNotTested() {
+    Cli.Result run =
+        bed.cli.run(
+            drill("repo::offsite", "--except db --timeout 1s")
+                .replace(" --pattern SeaBIOS", "")
+                .split(" "));
+    assertThat(run.code()).isEqualTo(1);
+    assertThat(run.out()).contains("not-tested");
+    assertThat(bed.cli.run("status").out())
+        .contains("note: destination repo::offsite: the last drill could not test app");
+  }
+
+  @Test
   void theSourceIsNoPlaceForTheDisks() {
     assertThat(
             bed.cli

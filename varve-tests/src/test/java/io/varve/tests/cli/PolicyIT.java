@@ -59,7 +59,7 @@ class PolicyIT {
             .findFirst()
             .orElseThrow();
     bed.host.follow(
-        new Fix("", null, Map.of(), command.substring(command.lastIndexOf("varve vm ")), null));
+        new Fix("", null, Map.of(), command.substring(command.lastIndexOf("varve vm ")), null, ""));
   }
 
   @Test

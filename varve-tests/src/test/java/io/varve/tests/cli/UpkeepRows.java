@@ -127,6 +127,22 @@ final class UpkeepRows {
               },
               RUN),
           row(
+              FindingCode.ALERT_UNDELIVERED,
+              "a hook that fails",
+              bed -> {
+                schedule(bed);
+                bed.cli.ok(
+                    "hook", "set", "pager", "--on", "failure", "--command", "test -e repaired");
+                bed.hide(bed.folder.resolve("other"));
+                bed.upkeep();
+                bed.unhide();
+                bed.upkeep();
+                // The hook that works has been told, and is told again a day later.
+                Files.delete(bed.home.resolve("hooks/notified"));
+                Files.writeString(bed.hookLog, "");
+              },
+              after(bed -> Files.createFile(bed.home.resolve("repaired")))),
+          row(
                   FindingCode.NOBODY_NOTIFIED,
                   "no hook",
                   bed -> {

@@ -335,13 +335,14 @@ final class DomainFactory implements VmFactory {
           return true;
         });
       }
-      TestBoot.isolate(builder, test);
+      TestBoot boot = new TestBoot(connection, daemon, test);
+      boot.isolate(builder);
       requirePlaces(builder, folders, true);
       install(builder);
       if (!folders.equals(StateFolders.SYSTEM)) {
         handOver(connection, builder, vm, test);
       }
-      return new TestBoot(connection, daemon, test).run(builder);
+      return boot.run(builder);
     } catch (LibvirtException e) {
       throw refusal("test", e);
     }

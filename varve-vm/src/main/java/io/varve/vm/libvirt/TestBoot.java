@@ -40,6 +40,11 @@ final class TestBoot {
   private final StringBuilder output = new StringBuilder();
   private String consoleFailure = "";
 
+  /// The test has a pattern, or the VM's own definition has the agent's channel.
+  private boolean signals;
+
+  private boolean timedOut;
+
   TestBoot(LibvirtConnection connection, Daemon daemon, BootTest test) {
     this.connection = connection;
     this.daemon = daemon;
@@ -65,11 +70,12 @@ final class TestBoot {
 
   /// Removes the devices through which a guest reaches anything outside, and adds those that the
   /// test reads.
-  static void isolate(DomainBuilder builder, BootTest test) {
+  void isolate(DomainBuilder builder) {
     Element devices = Xml.child(builder.definition().root(), "devices").orElseThrow();
     boolean hadAgent =
         Xml.descendants(devices, "channel", "target").stream()
             .anyMatch(target -> target.getAttribute("name").equals(AGENT));
+    signals = hadAgent || test.pattern() != null;
     String network = test.batch() == null ? null : test.batch().network();
     if (network == null) {
       builder.removeDevices("interface");
@@ -115,7 +121,8 @@ final class TestBoot {
           new BootTest.Result(
               failure == null,
               failure == null ? success() : failure + lastLine(),
-              changes(builder));
+              changes(builder),
+              timedOut && !signals);
       awaitBatch(console);
       return result;
     } finally {
@@ -207,6 +214,7 @@ final class TestBoot {
         return null;
       }
       if (hasTimedOut(start)) {
+        timedOut = true;
         return "%s within %d s%s"
             .formatted(
                 pattern == null

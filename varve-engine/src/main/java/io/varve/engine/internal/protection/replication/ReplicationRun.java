@@ -564,7 +564,7 @@ final class ReplicationRun implements Copies.Run {
       try {
         return Problems.guard(() -> snapshots.deleteUnneeded(generation.isSuperseded()));
       } catch (VarveException e) {
-        warnings.add("old replication snapshots stay until the next run: " + e.reason());
+        warnings.add("the snapshots of earlier transfers stay until the next run: " + e.reason());
         return List.of();
       }
     }
@@ -579,8 +579,7 @@ final class ReplicationRun implements Copies.Run {
 
     private static VarveException stale(VarveException cause) {
       String reason =
-          "only existing snapshots were replicated, because no new one could be taken: "
-              + cause.reason();
+          "only existing snapshots were sent, because no new one could be taken: " + cause.reason();
       return cause instanceof BusyException
           ? new BusyException(cause.code(), reason, cause.cure(), cause)
           : new RefusedException(cause.code(), reason, cause.cure(), cause);

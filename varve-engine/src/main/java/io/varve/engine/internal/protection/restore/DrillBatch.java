@@ -95,6 +95,13 @@ final class DrillBatch {
                 .filter(file ->
                     booted.changes().stream().anyMatch(each -> StoredMachine.loses(each, file)))
                 .toList();
+        if (booted.inconclusive()) {
+          return result(
+              Drill.Outcome.NOT_TESTED,
+              "its definition has no guest agent, so it cannot signal its boot",
+              "Add a guest agent to it, or give --pattern with a text from its serial console.",
+              booted.changes());
+        }
         return booted.passed() && !unused.isEmpty()
             ? result(
                 false,
@@ -113,10 +120,16 @@ final class DrillBatch {
 
     private Drill.Result result(
         boolean passed, String detail, String cure, List<VmCloneChange> changes) {
+      return result(
+          passed ? Drill.Outcome.BOOTED : Drill.Outcome.NOT_BOOTED, detail, cure, changes);
+    }
+
+    private Drill.Result result(
+        Drill.Outcome outcome, String detail, String cure, List<VmCloneChange> changes) {
       decided();
       return new Drill.Result(
           guest.vm,
-          passed ? Drill.Outcome.BOOTED : Drill.Outcome.NOT_BOOTED,
+          outcome,
           guest.restored,
           new Drill.Boot(number, Objects.requireNonNull(duration), changes),
           detail,

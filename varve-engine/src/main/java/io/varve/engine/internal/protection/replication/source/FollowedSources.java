@@ -295,7 +295,7 @@ public final class FollowedSources {
     String problem =
         disks.equals(all.disks())
             ? all.problem()
-            : "a disk is outside the pools of the token that set up this replication";
+            : "a disk is outside the pools of the token that set this up";
     return new Copies.Followed(
         all.what(),
         all.to(),
