@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // A night that another process runs, in which one VM fails, and its report.
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { randomBytes } from "node:crypto";
+
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { findings } from "./findings";
@@ -26,11 +26,9 @@ const mails = (): Mail[] =>
 const image = (vm: string) => join(host.libvirt.folder, `images/${vm}.qcow2`);
 const region = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
 
-/** With a low rate, the backup of the new data lasts until it is cancelled. */
-async function changeWeb(rate: string) {
-  const data = join(host.site.folder, "data");
-  writeFileSync(data, randomBytes(24 << 20));
-  execFileSync("/usr/bin/qemu-io", ["-c", `write -s ${data} 1M 24M`, image("web")]);
+/** At 1 MiB/s, the backup of the new data lasts until it is cancelled. */
+async function changeWeb(pattern: number, rate: string) {
+  execFileSync("/usr/bin/qemu-io", ["-c", `write -P ${pattern} 1M 200M`, image("web")]);
   await limit(rate);
 }
 
@@ -47,7 +45,7 @@ test.beforeAll(async () => {
   host = new Host();
   await host.start();
   for (const name of ["app", "db", "web"]) await host.libvirt.define(name);
-  execFileSync("/usr/bin/qemu-img", ["resize", image("web"), "32M"]);
+  execFileSync("/usr/bin/qemu-img", ["resize", image("web"), "256M"]);
   const rule = "vm protect --all --direct --pool main --keep 7d --to repo::offsite --libvirt";
   expect(await once(host.site.yesterday(...rule.split(" "), host.libvirt.uri), "exit")).toEqual([
     0,
@@ -88,7 +86,7 @@ test("a hook sends mail through a server that requires TLS and a login", async (
 
 test("the night is followed, cancelled, repeated and reported", async ({ page }) => {
   test.slow();
-  await changeWeb("256K");
+  await changeWeb(1, "1M");
   renameSync(image("db"), `${image("db")}.away`);
   const cancelled = upkeep();
   await page.goto(`${host.origin}/activity`);
@@ -100,7 +98,7 @@ test("the night is followed, cancelled, repeated and reported", async ({ page })
   expect(await cancelled).not.toBe(0);
   await expect(region(page, "VMs")).toContainText("web cancelled");
 
-  await limit("none");
+  await limit("0");
   expect(await upkeep()).toBe(1);
   const report = mails().at(-1);
   expect(report?.headers.Subject).toMatch(/: 1 failed \(db\), .*backed up.*; 1 problem found$/);
@@ -125,7 +123,7 @@ test("the night is followed, cancelled, repeated and reported", async ({ page })
 
 test("an extra backup survives its tab", async ({ page }) => {
   renameSync(`${image("db")}.away`, image("db"));
-  await changeWeb("8M");
+  await changeWeb(2, "50M");
   await page.goto(host.origin);
   await button(page, "Back up now").click();
   const accepted = page.waitForResponse((response) => response.status() === 202);

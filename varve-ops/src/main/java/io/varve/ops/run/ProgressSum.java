@@ -27,6 +27,10 @@ final class ProgressSum {
     total = totalBytes;
   }
 
+  long unsettled() {
+    return read;
+  }
+
   /// What was read since the last call.
   long takeRead() {
     long bytes = read;

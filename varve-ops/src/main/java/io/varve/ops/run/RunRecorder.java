@@ -127,6 +127,7 @@ public final class RunRecorder implements RunLog {
 
     void settle(VmEntry target) {
       target.readBytes += sum.takeRead();
+      target.readingBytes = 0;
       target.mirroredBytes += sum.takeMirrored();
     }
 
@@ -244,6 +245,7 @@ public final class RunRecorder implements RunLog {
         scope.sum.add(phase, doneBytes, totalBytes);
         if (scope.entry != null) {
           scope.entry.progress = new OperationProgress(phase, doneBytes, totalBytes);
+          scope.entry.readingBytes = scope.sum.unsettled();
         }
       }
     }
@@ -319,6 +321,7 @@ public final class RunRecorder implements RunLog {
     if (scope != null && scope.entry != null) {
       scope.sum.takeRead();
       scope.entry.readBytes += bytes;
+      scope.entry.readingBytes = 0;
     }
   }
 

@@ -44,6 +44,9 @@ final class VmEntry {
   long readBytes;
   long mirroredBytes;
 
+  /// Read by the running work, and not yet in [#readBytes].
+  long readingBytes;
+
   VmEntry(String name, List<String> pools, Instant now) {
     this.name = name;
     this.pools = pools;
@@ -84,7 +87,7 @@ final class VmEntry {
         taken,
         consistency,
         List.copyOf(destinations),
-        readBytes,
+        readBytes + (state == RunState.RUNNING ? readingBytes : 0),
         mirroredBytes + stored.values().stream().mapToLong(Long::longValue).sum(),
         state == RunState.RUNNING ? progress : null,
         messages.within(textBudget));

@@ -23,7 +23,7 @@ final class RestoreRows {
                         bed.cli
                             .run(
                                 ("vm restore repo::store --all --drill --pool p --pattern login:"
-                                     + " --timeout 1s --libvirt "
+                                        + " --timeout 1s --libvirt "
                                         + bed.daemon.uri())
                                     .split(" "))
                             .code())

@@ -190,7 +190,13 @@ class RunsIT {
             .redirectErrorStream(true)
             .redirectOutput(folder.resolve("output").toFile())
             .start();
-    Await.until("progress", () -> ok("runs last").matches("(?s).*main/big +running, \\d+ %.*"));
+    Await.until(
+        "progress",
+        () -> {
+          assertThat(process.isAlive()).as(Files.readString(folder.resolve("output"))).isTrue();
+          return last().vms().stream().anyMatch(vm -> vm.progress() != null);
+        });
+    assertThat(ok("runs last")).containsPattern("main/big +running, \\d+ %");
     return process;
   }
 
