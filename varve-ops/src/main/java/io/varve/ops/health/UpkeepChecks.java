@@ -104,28 +104,45 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
         && broken.size() == notifying.size()
         && waiting.isEmpty()
         && !inventory.isRecent(LastScrape.read(context), Duration.ofDays(1))) {
+      nobodyNotified(broken);
+    }
+  }
+
+  private void nobodyNotified(List<Deliveries.Failing> broken) {
+    String message = "nobody would be notified of a problem";
+    if (!broken.isEmpty()) {
       found
           .add(
               FindingCode.NOBODY_NOTIFIED,
               SubjectKind.SERVICE,
               "hooks",
-              "nobody would be notified of a problem"
-                  + (broken.isEmpty()
-                      ? ""
-                      : ": " + forCaller(broken.getFirst().reason(), "a hook has failed")),
-              broken.isEmpty()
-                  ? FixCommand.of(HookOperations.SET, "hook set")
-                      .operand("name", "mail")
-                      .option("on", "failure")
-                      .option("mail", "root@localhost")
-                      .to(
-                          "Scrape the metrics, or add a hook that reports failures, such as mail"
-                              + " through this host's mail server")
-                  : FixCommand.of(HookOperations.TEST, "hook test")
-                      .operand("name", broken.getFirst().hook())
-                      .to("Correct the hook or its server, and test it"))
+              message + ": " + forCaller(broken.getFirst().reason(), "a hook has failed"),
+              FixCommand.of(HookOperations.TEST, "hook test")
+                  .operand("name", broken.getFirst().hook())
+                  .to("Correct the hook or its server, and test it"))
           .advice();
+      return;
     }
+    found
+        .add(
+            FindingCode.NOBODY_NOTIFIED,
+            SubjectKind.SERVICE,
+            "hooks",
+            message,
+            failureHook("syslog")
+                .option("command", "logger -p err -t varve")
+                .to("Scrape the metrics, or if you monitor the system log, report failures there"))
+        .or(
+            failureHook("mail")
+                .option("mail", "root@localhost")
+                .to("Send mail through this host's mail server, or name another"))
+        .advice();
+  }
+
+  private static FixCommand failureHook(String name) {
+    return FixCommand.of(HookOperations.SET, "hook set")
+        .operand("name", name)
+        .option("on", "failure");
   }
 
   private void undelivered(Deliveries.Failing hook) {

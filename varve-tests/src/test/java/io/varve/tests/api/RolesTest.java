@@ -29,7 +29,7 @@ class RolesTest extends ApiTest {
   private static final Set<String> ADMIN =
       words(
           """
-          adoptVm releaseVm serveVm setDisk protectVm unprotectVm protectHost unprotectHost listDomains
+          adoptVm releaseVm serveVm setDisk protectVm unprotectVm protectHost unprotectHost listDomains backUpHost
           showPolicy listHostRules previewAdoptions
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
@@ -57,7 +57,7 @@ class RolesTest extends ApiTest {
           moveDisk moveVm
           abortMigration finishMigration migrateVm prepareMigration
           verifyVm startVm stopVm
-          attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation checkDisk
+          attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation cancelRun checkDisk
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm
           deleteVmSnapshot detachDisk detachDiskFromVm discardRange downloadFiles flattenClone flattenVm

@@ -149,6 +149,7 @@ final class UpkeepRows {
                     schedule(bed);
                     bed.ok("hook remove log");
                   },
+                  RUN,
                   RUN.then(UpkeepRows::disarmMail))
               .with(Trait.ADVICE));
 

@@ -68,6 +68,7 @@ class LauncherCompilersTest {
           "vm release",
           "vm replicate",
           "vm restore",
+          "vm snapshot",
           "vm verify",
           "upkeep");
 
