@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { findings } from "./findings";
 import { Host } from "./host";
-import { button, choose, dialog, notices, plan, settled, submit, test } from "./site";
+import { button, choose, dialog, notices, plan, prose, settled, submit, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
 
@@ -221,7 +221,7 @@ test("pages fit a VM with disks in place, also while its drives are absent", asy
   async function textOf(path: string) {
     await page.goto(host.origin + path);
     await settled(page);
-    return page.getByRole("main").innerText();
+    return prose(page.getByRole("main"));
   }
 
   expect(await textOf("/vms/wiki")).not.toContain("Changes since");

@@ -9,7 +9,7 @@ import { createInterface } from "node:readline";
 import { type Cookie, expect, type Page } from "@playwright/test";
 import { findings } from "./findings";
 import { Libvirt } from "./libvirt";
-import { button, choose, dialog, notices, plan, Site, submit, test } from "./site";
+import { button, choose, dialog, notices, plan, prose, Site, submit, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
 
@@ -65,7 +65,7 @@ const qemuIo = (vm: string, command: string) =>
 
 async function expectPresentable(page: Page) {
   expect(await findings(page)).toEqual([]);
-  expect(await page.locator("body").innerText()).not.toMatch(/\s--[a-z]|\/layers\/|repo::/);
+  expect(await prose(page.locator("body"))).not.toMatch(/\s--[a-z]|\/layers\/|repo::/);
 }
 
 async function backUpNow(page: Page) {

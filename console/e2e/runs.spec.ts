@@ -73,7 +73,7 @@ test("a hook sends mail through a server that requires TLS and a login", async (
   await page.getByLabel(/^Mail server/).fill(`smtp://127.0.0.1:${port}`);
   await page.getByLabel("Mail login").fill("varve@example.org");
   await page.getByLabel("Mail password").fill("open sesame");
-  await page.getByLabel("Certificate").fill(readFileSync(join(inbox(), "ca.pem"), "utf8"));
+  await page.getByLabel("Trusted certificate").fill(readFileSync(join(inbox(), "ca.pem"), "utf8"));
   expect(await findings(page)).toEqual([]);
   await submit(page);
   await button(page, "Change").click();
@@ -112,6 +112,7 @@ test("the night is followed, cancelled, repeated and reported", async ({ page })
   await expect(cells("db")).toHaveText(["✓", "×"]);
   expect(await findings(page)).toEqual([]);
   await cells("db").last().click();
+  await page.reload();
   await expect(region(page, "VMs").getByRole("listitem").first()).toContainText(
     /db failed.*db\.qcow2/,
   );

@@ -207,6 +207,15 @@ export async function submit(page: Page) {
   expect(await alerts.allTextContents()).toEqual([]);
 }
 
+/** The visible text of an element, without the commands that it quotes. */
+export const prose = (element: Locator) =>
+  element.evaluate((root: HTMLElement) =>
+    [...root.querySelectorAll("code")].reduce(
+      (text, code) => text.replace(code.innerText, ""),
+      root.innerText,
+    ),
+  );
+
 /** Waits until the page has its data. */
 export async function settled(page: Page) {
   await expect(page.getByRole("heading", { level: 1 })).toBeVisible();

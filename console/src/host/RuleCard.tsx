@@ -139,7 +139,7 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
       <dl className="summary">
         <Part
           label="Last run"
-          setting={`${results.filter(({ tone }) => tone === "good").length} of ${count(results.length, "VM")} without problems`}
+          setting={`${results.filter(({ tone }) => tone !== "bad").length} of ${count(results.length, "VM")} without problems`}
         >
           {last && (
             <Link href="/runs">

@@ -29,7 +29,11 @@ async function runJobs(pool: string) {
   };
 }
 
-const LABELS: Record<string, string> = { restoreVm: "Restore", acceptRestore: "Accept" };
+const LABELS: Record<string, string> = {
+  restoreVm: "Restore",
+  acceptRestore: "Accept",
+  drillHost: "Repeat the drill",
+};
 
 type Props = { item: Schemas["AttentionItem"]; fix: Schemas["Fix"]; fallback?: string };
 

@@ -46,7 +46,7 @@ function facts(vm: Vm): string {
   return [
     vm.snapshot &&
       [vm.snapshot, vm.destinations.map(place).join(", ")].filter(Boolean).join(" in "),
-    vm.consistency && `consistency: ${vm.consistency}`,
+    vm.consistency && `consistency: ${vm.consistency === "off" ? "powered off" : vm.consistency}`,
     vm.ended && `took ${took(vm)}`,
     vm.snapshot && `read ${size(vm.readBytes)} · stored ${size(vm.storedBytes)}`,
   ]

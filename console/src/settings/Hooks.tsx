@@ -92,7 +92,7 @@ function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
       />
       <TargetInput
         label="Email address, command or URL"
-        description="Addresses with commas, a shell command on the server, or a URL that receives the event as JSON."
+        description="Email addresses separated by commas, a shell command on the server, or a URL that receives the event as JSON."
         required
         name="command"
         {...targetInput}

@@ -74,7 +74,7 @@ export function useMail(stored: Schemas["MailTarget"] | null | undefined, copied
           {...fromInput}
         />
         <Textarea
-          label="Certificate of the mail server"
+          label="Trusted certificate"
           name="mailCa"
           placeholder="Only for a private one, in PEM format"
           {...caInput}

@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Lists the runs of backups and schedules, or shows one with the result of each VM.",
       "A run is an upkeep, a command or a request that has taken scheduled snapshots, backed up or"
-          + " replicated, or has failed to. An upkeep with nothing to do is none.",
+          + " replicated, or has failed to. An upkeep with nothing to do is not listed.",
     },
     footerHeading = "%nExamples:%n",
     footer = {"  varve runs", "  varve runs --vm shop --limit 7", "  varve runs last"})
@@ -149,7 +149,7 @@ final class RunsAction extends Action {
                   ? ""
                   : ", %d %%".formatted(100 * progress.doneBytes() / progress.totalBytes())),
           Objects.toString(each.snapshot(), "-"),
-          each.consistency() == null ? "-" : Enums.word(each.consistency()),
+          each.consistency() == null ? "-" : RunText.consistency(each.consistency()),
           elapsed(session, each.started(), each.ended()),
           session.size(each.readBytes()),
           session.size(each.storedBytes()),

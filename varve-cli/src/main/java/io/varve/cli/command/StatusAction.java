@@ -13,6 +13,7 @@ import io.varve.api.recovery.DrillSummary;
 import io.varve.api.recovery.Verification;
 import io.varve.api.system.Drive;
 import io.varve.api.system.DriveState;
+import io.varve.api.system.FindingCode;
 import io.varve.api.system.NewestReplica;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
@@ -124,7 +125,14 @@ final class StatusAction extends Action {
               .formatted(
                   drill.source(),
                   age(Duration.between(drill.time(), status.time()).toSeconds()),
-                  drill.outdated() ? "not valid" : VmRestoreDrill.verdict(drill)));
+                  drill.outdated()
+                      ? "not valid"
+                      : VmRestoreDrill.verdict(drill)
+                          + (drill.ok()
+                                  || status.attention().stream()
+                                      .anyMatch(item -> item.code() == FindingCode.DRILL_FAILED)
+                              ? ""
+                              : " (accepted)")));
       if (drill.outdated()) {
         lines.add("  Varve 0.3.0 could boot the wrong VM. Repeat the drill, with its options:");
         lines.add(

@@ -24,7 +24,9 @@ final class VmRestoreAccept {
     lines.add(
         result.differences().isEmpty()
             ? result.source()
-                + (request.drill() ? ": no drill has failed" : ": no restore has left a difference")
+                + (request.drill()
+                    ? ": no failed drill is left to accept"
+                    : ": no restore has left a difference")
             : "%s: %s %s"
                 .formatted(
                     result.source(),

@@ -77,7 +77,8 @@ public final class DirectUpkeep implements AutoCloseable {
         .toList();
   }
 
-  private static VarveException unreachable(String vm, List<Destination> destinations) {
+  /// The failure of a VM none of whose repositories can be tried.
+  public static VarveException unreachable(String vm, List<Destination> destinations) {
     return destinations.isEmpty()
         ? new RefusedException(
             ProblemCode.VM_REFUSED,

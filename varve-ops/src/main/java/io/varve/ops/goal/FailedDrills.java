@@ -15,9 +15,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import tools.jackson.core.JacksonException;
@@ -25,12 +27,12 @@ import tools.jackson.core.JacksonException;
 /// The sources whose last drill has not passed, and that the user has not accepted. The home has
 /// one file for each in `failed-drills`.
 public final class FailedDrills {
+  /// @param request repeats it
   /// @param failed the VMs that were not restored or did not boot
   /// @param untested those that cannot signal their boot
   /// @param damaged the source could not be listed completely
   public record Entry(
       String source,
-      Instant time,
       DrillHost request,
       List<String> failed,
       List<String> untested,
@@ -54,9 +56,24 @@ public final class FailedDrills {
     this.folder = new RecordFolder(home.resolve("failed-drills"), ".json");
   }
 
+  /// A VM that has failed stays failed if this drill has left it out, or could not test it.
   public void record(DrillHost request, DrillReport report) throws IOException {
     String source = Destinations.parse(request.source()).toString();
-    if (report.summary().ok()) {
+    Entry old = all().stream().filter(each -> each.source.equals(source)).findFirst().orElse(null);
+    List<String> untested = new ArrayList<>(names(report, DrillOutcome.NOT_TESTED));
+    Set<String> failed =
+        new TreeSet<>(names(report, DrillOutcome.NOT_BOOTED, DrillOutcome.NOT_RESTORED));
+    List<String> open =
+        Stream.ofNullable(old)
+            .flatMap(each -> each.failed.stream())
+            .filter(vm ->
+                untested.contains(vm)
+                    || report.skipped().stream()
+                        .anyMatch(each -> each.matches(Pattern.quote(vm) + "[: ].*")))
+            .toList();
+    failed.addAll(open);
+    untested.removeAll(open);
+    if (report.summary().ok() && open.isEmpty()) {
       folder.delete(RecordFolder.hashed(source));
       return;
     }
@@ -65,10 +82,9 @@ public final class FailedDrills {
         ApiJson.compact(
             new Entry(
                 source,
-                report.summary().time(),
-                request,
-                names(report, DrillOutcome.NOT_BOOTED, DrillOutcome.NOT_RESTORED),
-                names(report, DrillOutcome.NOT_TESTED),
+                old == null || open.isEmpty() ? request : old.request,
+                List.copyOf(failed),
+                untested,
                 !report.damage().isEmpty())));
   }
 

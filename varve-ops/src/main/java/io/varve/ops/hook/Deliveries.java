@@ -2,6 +2,7 @@
 package io.varve.ops.hook;
 
 import io.varve.api.hook.Hook;
+import io.varve.api.hook.HookEvent;
 import io.varve.engine.file.AtomicFile;
 import io.varve.ops.OperationContext;
 import io.varve.ops.json.ApiJson;
@@ -76,7 +77,9 @@ public final class Deliveries {
         problems,
         old ->
             problem == null
-                ? (old == null || old.alerts.isEmpty() ? null : old)
+                ? (old == null || old.alerts.isEmpty() || hook.on() != HookEvent.FAILURE
+                    ? null
+                    : old)
                 : failing(hook, problem, old, old == null ? List.of() : old.alerts));
   }
 

@@ -3,12 +3,15 @@ package io.varve.ops.hook;
 
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.Destination;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Something that an administrator should be told about. Its subject, code and cause identify it,
@@ -43,8 +46,14 @@ public record Failure(
           case REPOSITORY -> Destination.repository(item.subject()).toString();
           default -> item.subject();
         };
-    return new Failure(
-        subject, item.message(), item.fix().description(), item.code(), item.affects(), cause);
+    return new Failure(subject, item.message(), cure(item), item.code(), item.affects(), cause);
+  }
+
+  /// All fixes of a finding, because the first may not fit the cause.
+  static String cure(AttentionItem item) {
+    return Stream.concat(Stream.of(item.fix()), item.alternatives().stream())
+        .map(Fix::description)
+        .collect(Collectors.joining("\n  or: "));
   }
 
   /// The disks and VMs that read a damaged file.
@@ -59,10 +68,6 @@ public record Failure(
 
   /// Equal for two reports of one failure. A failure that spreads to another VM is a new one.
   String identity() {
-    List<String> vms =
-        affects.stream()
-            .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
-            .toList();
     return String.join(
         "\n",
         subject,
@@ -70,6 +75,13 @@ public record Failure(
         cause.step().name(),
         cause.problem(),
         cause.target(),
-        String.join(" ", vms));
+        String.join(" ", vms()));
+  }
+
+  /// The names of the VMs that it affects.
+  List<String> vms() {
+    return affects.stream()
+        .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
+        .toList();
   }
 }

@@ -85,6 +85,12 @@ public final class HookHandlers {
             request.required(),
             mail);
     store.put(hook, mail == null ? null : MailSettings.password(request, mail, store));
+    Deliveries deliveries = new Deliveries(context);
+    if (hook.on() != HookEvent.FAILURE
+        && deliveries.waiting(context::warn).containsKey(hook.name())) {
+      deliveries.forget(hook, context::warn);
+      context.warn("its undelivered alerts are discarded, because it is no longer a failure hook");
+    }
     new HookCoverage(context).warnOfUnmatched(List.of(hook));
     return hook;
   }
@@ -122,7 +128,11 @@ public final class HookHandlers {
     new Deliveries(context).record(hook, failure, context::warn);
     if (failure != null) {
       throw new ApiException(
-          Problem.of(422, "hook-failed", failure, "Correct it: varve hook set --help"));
+          Problem.of(
+              422,
+              "hook-failed",
+              failure,
+              "Correct its server, or its settings with 'varve hook set', and repeat the test."));
     }
     return hook;
   }

@@ -13,6 +13,9 @@ import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.Schedule;
+import io.varve.ffi.Fd;
+import io.varve.ffi.FileLocks;
+import io.varve.ffi.OpenFlag;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -30,7 +33,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -82,9 +84,15 @@ public final class NightReports {
     List<Hook> hooks =
         new HookStore(context.home())
             .list(failures::add).stream().filter(hook -> hook.on() == HookEvent.REPORT).toList();
-    try {
-      for (Hook hook : hooks) {
-        sendIfDue(hook, hooks, failures);
+    if (hooks.isEmpty()) {
+      return failures;
+    }
+    try (Fd lock = Fd.open(file.resolveSibling("lock"), 0666, OpenFlag.WRITE, OpenFlag.CREATE)) {
+      // Otherwise another upkeep is sending them.
+      if (new FileLocks(lock).tryExclusive(0, 1)) {
+        for (Hook hook : hooks) {
+          sendIfDue(hook, hooks, failures);
+        }
       }
     } catch (CancelledException e) {
       throw e;
@@ -119,7 +127,7 @@ public final class NightReports {
     if (runs.isEmpty()) {
       return;
     }
-    String problem = call(runs).run(hook);
+    String problem = call(runs, last == null ? checked.minus(FIRST) : last.time).run(hook);
     new Deliveries(context).record(hook, problem, failures::add);
     if (problem != null) {
       failures.add(problem);
@@ -164,7 +172,7 @@ public final class NightReports {
             || began.plus(LONGEST_NIGHT).isBefore(checked));
   }
 
-  private HookCall call(List<Run> runs) {
+  private HookCall call(List<Run> runs, Instant since) {
     List<RunVm> vms =
         VmPeriod.of(runs).stream()
             .map(VmPeriod::total)
@@ -179,13 +187,16 @@ public final class NightReports {
         new ArrayList<>(
             List.of(
                 summary,
-                "%s since %s"
+                "%s since %s: took %s, read %s, stored %s"
                     .formatted(
                         Count.of(runs.size(), "run"),
-                        runs.getFirst()
-                            .started()
-                            .atZone(ZoneId.systemDefault())
-                            .format(DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm")))));
+                        RunText.clock(since),
+                        RunText.time(
+                            runs.stream()
+                                .map(run -> RunText.duration(run.started(), run.ended()))
+                                .reduce(Duration.ZERO, Duration::plus)),
+                        ByteSize.human(vms.stream().mapToLong(RunVm::readBytes).sum()),
+                        ByteSize.human(vms.stream().mapToLong(RunVm::storedBytes).sum()))));
     for (RunVm vm : vms) {
       lines.addAll(List.of("", vm.name() + ": " + RunText.result(vm)));
       if (vm.snapshot() != null) {
@@ -198,7 +209,7 @@ public final class NightReports {
                         : " in " + String.join(", ", vm.destinations()),
                     vm.consistency() == null
                         ? ""
-                        : "; consistency: " + Enums.word(vm.consistency())));
+                        : "; consistency: " + RunText.consistency(vm.consistency())));
         lines.add(
             "  took %s, read %s, stored %s"
                 .formatted(
@@ -213,7 +224,7 @@ public final class NightReports {
     List<RunMessage> others =
         runs.stream().flatMap(run -> run.messages().stream()).distinct().limit(50).toList();
     if (!others.isEmpty()) {
-      lines.addAll(List.of("", "Other messages:"));
+      lines.addAll(List.of("", "Other messages of these runs:"));
     }
     others.forEach(
         message -> RunText.lines("", message).forEach(line -> lines.add(indented(line))));
@@ -223,11 +234,11 @@ public final class NightReports {
             problems.isEmpty()
                 ? "'varve status' has found no problems."
                 : "'varve status' reports:"));
-    problems.forEach(item ->
-        lines.addAll(
-            List.of(
-                indented("! %s: %s".formatted(item.subject(), item.message())),
-                indented("  cure: " + item.fix().description()))));
+    for (AttentionItem item : problems) {
+      lines.add(indented("! %s: %s".formatted(item.subject(), item.message())));
+      lines.add(indented("  cure: " + item.fix().description()));
+      item.alternatives().forEach(fix -> lines.add(indented("  or: " + fix.description())));
+    }
     return new HookCall(context, Enums.word(HookEvent.REPORT))
         .with("summary", summary)
         .with(

@@ -3,13 +3,13 @@ package io.varve.ops.hook;
 
 import io.varve.api.hook.Hook;
 import io.varve.api.hook.HookEvent;
-import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.Sha256;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -123,6 +123,7 @@ public final class Notifier {
                 each.subject()
                     + ": "
                     + each.message()
+                    + (named(each).size() > 1 ? "\n  VMs: " + String.join(", ", each.vms()) : "")
                     + (each.cure().isEmpty() ? "" : "\n  " + each.cure()))
             .collect(Collectors.joining("\n"));
     return new HookCall(context, Enums.word(HookEvent.FAILURE))
@@ -132,7 +133,7 @@ public final class Notifier {
                 .formatted(
                     Count.of(failures.size(), "failure"),
                     failures.stream()
-                        .map(Failure::subject)
+                        .flatMap(each -> named(each).stream())
                         .distinct()
                         .collect(Collectors.joining(", "))))
         .with(
@@ -142,6 +143,13 @@ public final class Notifier {
                 : "%s\nThis alert could not be delivered since %s. For the present state, run: varve status"
                     .formatted(text, delayed.truncatedTo(ChronoUnit.SECONDS)))
         .with("failures", failures);
+  }
+
+  /// Its subject, and the other VMs that it affects.
+  private static List<String> named(Failure failure) {
+    return Stream.concat(Stream.of(failure.subject()), failure.vms().stream().map(vm -> "VM " + vm))
+        .distinct()
+        .toList();
   }
 
   private static String key(Hook hook, Failure failure) {
@@ -168,8 +176,8 @@ public final class Notifier {
   private static List<VmDirectory.Listing> vms(OperationContext context, List<String> problems) {
     try {
       return context.internals().vmDirectory().list();
-    } catch (VarveException e) {
-      problems.add("hooks were matched without the disks of VMs: " + e.reason());
+    } catch (RuntimeException e) {
+      problems.add("hooks were matched without the disks of VMs: " + Problems.of(e).detail());
       return List.of();
     }
   }

@@ -34,6 +34,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.RunLog;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.CopyHandlers;
+import io.varve.ops.copy.DirectUpkeep;
 import io.varve.ops.copy.TransferResults;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.Notifier;
@@ -176,8 +177,11 @@ final class ExtraBackup {
     connected.forEach(to -> attempt(vm, to, () -> send(vm, to)));
     if (connected.isEmpty()) {
       if (!values(policy, ProtectionSetting.DIRECT).isEmpty()) {
-        throw ProtectionPlan.failure(
-            "none of its repositories is connected", "Connect and mount a drive.");
+        throw DirectUpkeep.unreachable(
+            vm,
+            context.internals().vmDirectory().destinations(vm).stream()
+                .map(Destinations::parse)
+                .toList());
       }
       snapshot(vm, !values(policy, ProtectionSetting.QUIESCE).isEmpty());
     }

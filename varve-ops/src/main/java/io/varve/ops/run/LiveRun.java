@@ -46,7 +46,7 @@ final class LiveRun {
         lock = files.tryLock(id);
       }
       files.create(new RunFiles.Stored(context.clock().instant(), first));
-      RunHistory.settle(context);
+
     } catch (IOException e) {
       warn(e);
     }

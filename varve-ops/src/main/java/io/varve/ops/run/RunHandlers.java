@@ -7,8 +7,10 @@ import io.varve.api.run.ListRuns;
 import io.varve.api.run.Nights;
 import io.varve.api.run.Run;
 import io.varve.api.run.RunOperations;
+import io.varve.api.run.RunState;
 import io.varve.api.run.RunSummary;
 import io.varve.api.run.RunVm;
+import io.varve.api.schedule.ScheduleOperations;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
@@ -20,8 +22,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// The handlers of [RunOperations].
 public final class RunHandlers {
@@ -46,9 +50,15 @@ public final class RunHandlers {
     if (limit < 1 || limit > MAX_LIMIT) {
       throw ApiException.usage("`limit` must be from 1 to " + MAX_LIMIT, null);
     }
+    AtomicReference<List<String>> newer = new AtomicReference<>(List.of());
     Predicate<RunVm> named = vm -> vm.name().equals(request.vm());
     return new RunHistory(context)
-            .newest("", limit, run -> request.vm() == null || run.vms().stream().anyMatch(named))
+            .newest(
+                "",
+                limit,
+                run ->
+                    (request.vm() == null || run.vms().stream().anyMatch(named))
+                        && !repeats(run, newer))
             .stream()
             .map(run -> request.vm() == null ? run : RunHistory.only(run, named))
             .map(run ->
@@ -64,6 +74,23 @@ public final class RunHandlers {
                     run.vms().stream().mapToLong(RunVm::readBytes).sum(),
                     run.vms().stream().mapToLong(RunVm::storedBytes).sum()))
             .toList();
+  }
+
+  /// True for an upkeep that has only failed, and for the same VMs as the next run.
+  ///
+  /// @param newer has the names of those, and gets the ones of this run
+  private static boolean repeats(Run run, AtomicReference<List<String>> newer) {
+    boolean retry =
+        run.operation().equals(ScheduleOperations.UPKEEP.id())
+            && run.state() == RunState.FAILED
+            && run.vms().stream()
+                .allMatch(vm -> vm.state() == RunState.FAILED && vm.snapshot() == null);
+    List<String> names =
+        retry
+            ? Stream.concat(Stream.of(run.operation()), run.vms().stream().map(RunVm::name))
+                .toList()
+            : List.of();
+    return newer.getAndSet(names).equals(names) && retry;
   }
 
   private static Nights nights(ListNights request, OperationContext context) throws IOException {

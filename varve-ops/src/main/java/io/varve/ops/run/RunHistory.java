@@ -25,6 +25,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /// Reads the runs that a caller may see: the active ones, and those in the audit log.
@@ -131,7 +132,9 @@ public final class RunHistory {
   }
 
   /// Moves the runs whose process has died to the audit log.
-  public static void settle(OperationContext context) throws IOException {
+  ///
+  /// @param moved receives each of them
+  public static void settle(OperationContext context, Consumer<Run> moved) throws IOException {
     RunFiles files = RunFiles.of(context.home());
     AuditLog log = new AuditLog(context.home());
     for (String id : files.ids()) {
@@ -142,6 +145,7 @@ public final class RunHistory {
           log.runs(id, run.started(), (_, each) -> !recorded.add(each));
           if (recorded.isEmpty()) {
             log.append(record(run, context.clock().instant()), run);
+            moved.accept(run);
           }
           files.delete(id);
         }

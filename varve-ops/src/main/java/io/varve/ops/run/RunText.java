@@ -4,11 +4,14 @@ package io.varve.ops.run;
 import io.varve.api.run.RunMessage;
 import io.varve.api.run.RunState;
 import io.varve.api.run.RunVm;
+import io.varve.api.vm.Consistency;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
 import io.varve.ops.Problems;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -69,6 +72,16 @@ public final class RunText {
     return ended == null || ended.isBefore(started)
         ? Duration.ZERO
         : Duration.between(started, ended);
+  }
+
+  /// In the host's zone.
+  public static String clock(Instant time) {
+    return DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm")
+        .format(time.atZone(ZoneId.systemDefault()));
+  }
+
+  public static String consistency(Consistency level) {
+    return level == Consistency.OFF ? "powered off" : Enums.word(level);
   }
 
   /// Such as `1:05:09`.

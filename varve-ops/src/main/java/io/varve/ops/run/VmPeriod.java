@@ -6,6 +6,8 @@ import io.varve.api.run.Run;
 import io.varve.api.run.RunMessage;
 import io.varve.api.run.RunState;
 import io.varve.api.run.RunVm;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.ops.Enums;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 /// @param attempts oldest first
 public record VmPeriod(String name, NightState state, Attempt decisive, List<Attempt> attempts) {
   /// @param run its ID
-  public record Attempt(String run, RunVm vm) {}
+  /// @param ofUpkeep the run is an upkeep
+  public record Attempt(String run, boolean ofUpkeep, RunVm vm) {}
 
   /// By name.
   ///
@@ -36,7 +39,9 @@ public record VmPeriod(String name, NightState state, Attempt decisive, List<Att
       run.vms()
           .forEach(vm ->
               byVm.computeIfAbsent(vm.name(), _ -> new ArrayList<>())
-                  .add(new Attempt(run.id(), vm)));
+                  .add(
+                      new Attempt(
+                          run.id(), run.operation().equals(ScheduleOperations.UPKEEP.id()), vm)));
     }
     return byVm.values().stream().map(VmPeriod::judge).toList();
   }
@@ -50,13 +55,18 @@ public record VmPeriod(String name, NightState state, Attempt decisive, List<Att
     }
     Attempt good = last(all, vm -> vm.state().hasSucceeded());
     List<Attempt> later = good == null ? all : all.subList(all.lastIndexOf(good) + 1, all.size());
-    // A destination that fails after it has got the newest state costs no backup.
+    // Upkeep also contacts a destination that has the last scheduled snapshot already.
+    boolean scheduled = good != null && last(all, RunVm::taken) != null;
     Attempt failed =
         last(
-            later,
-            vm ->
-                vm.state() == RunState.FAILED
-                    && (good == null || vm.taken() || !failsOnlyAt(vm, delivered(all))));
+            later.stream()
+                .filter(each ->
+                    !(scheduled
+                        && each.ofUpkeep
+                        && !each.vm.taken()
+                        && failsOnlyAt(each.vm, delivered(all))))
+                .toList(),
+            vm -> vm.state() == RunState.FAILED);
     if (failed != null) {
       return as.apply(NightState.FAILED, failed);
     }
@@ -102,11 +112,14 @@ public record VmPeriod(String name, NightState state, Attempt decisive, List<Att
         .orElse(null);
   }
 
-  /// All attempts as one, with the messages of the decisive one.
+  /// All attempts as one. Unless the VM has succeeded, it has only the snapshot of the decisive
+  /// one.
   public RunVm total() {
     RunVm shown = decisive.vm;
+    boolean mixed = state == NightState.WARNINGS;
+    List<Attempt> counted = mixed || shown.state().hasSucceeded() ? attempts : List.of(decisive);
     RunVm newest =
-        Objects.requireNonNullElse(last(attempts, vm -> vm.snapshot() != null), decisive).vm;
+        Objects.requireNonNullElse(last(counted, vm -> vm.snapshot() != null), decisive).vm;
     Duration time =
         attempts.stream()
             .map(each -> RunText.duration(each.vm.started(), each.vm.ended()))
@@ -114,16 +127,36 @@ public record VmPeriod(String name, NightState state, Attempt decisive, List<Att
     return new RunVm(
         name,
         shown.pools(),
-        state == NightState.WARNINGS ? RunState.WARNINGS : shown.state(),
+        mixed ? RunState.WARNINGS : shown.state(),
         shown.started(),
         shown.started().plus(time),
         newest.snapshot(),
-        attempts.stream().anyMatch(each -> each.vm.taken()),
+        counted.stream().anyMatch(each -> each.vm.taken()),
         newest.consistency(),
-        List.copyOf(delivered(attempts)),
+        List.copyOf(delivered(counted)),
         attempts.stream().mapToLong(each -> each.vm.readBytes()).sum(),
         attempts.stream().mapToLong(each -> each.vm.storedBytes()).sum(),
         null,
-        shown.messages());
+        mixed && !shown.state().hasSucceeded() ? List.of(overcome()) : shown.messages());
+  }
+
+  /// The decisive attempt without its fix, which no longer applies.
+  private RunMessage overcome() {
+    RunVm vm = decisive.vm;
+    String why =
+        vm.messages().stream()
+            .filter(each -> each.level() == RunMessage.Level.ERROR)
+            .findFirst()
+            .map(each -> ": " + each.text())
+            .orElse("");
+    return new RunMessage(
+        RunMessage.Level.WARNING,
+        "another attempt, at %s, %s%s"
+            .formatted(
+                RunText.clock(vm.started()),
+                vm.state() == RunState.FAILED ? "failed" : "was " + Enums.word(vm.state()),
+                why),
+        null,
+        null);
   }
 }

@@ -18,6 +18,7 @@ import io.varve.api.schedule.UpkeepReport;
 import io.varve.engine.Schedules;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Count;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolView;
@@ -28,8 +29,11 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.Problems;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.health.UpkeepRecord;
+import io.varve.ops.hook.Failure;
+import io.varve.ops.hook.Notifier;
 import io.varve.ops.machine.LibvirtWarnings;
 import io.varve.ops.policy.Setting;
 import io.varve.ops.sharing.SharedUpkeep;
@@ -177,10 +181,33 @@ public final class ScheduleHandlers {
     return subject;
   }
 
+  /// The hooks need no catalog, so they can report that it cannot be opened, as in a full home.
+  private static void requireEngine(RunUpkeep request, OperationContext context) {
+    try {
+      context.varve();
+    } catch (RuntimeException e) {
+      if (!request.dryRun()) {
+        Problem problem = Problems.of(e);
+        context.run().leaveFailuresToEvents();
+        Notifier.send(
+                context,
+                List.of(
+                    new Failure(
+                        "upkeep",
+                        FailureCause.of(FailureCause.Step.OTHER, problem.code()),
+                        problem.detail(),
+                        Objects.requireNonNullElse(problem.cure(), ""))))
+            .forEach(context::warn);
+      }
+      throw e;
+    }
+  }
+
   /// Without a quorum it runs in each pool that is not shared, and reports the others.
   private static UpkeepReport keepUp(
       RunUpkeep request, OperationContext context, UpkeepPreparation preparation)
       throws IOException {
+    requireEngine(request, context);
     SharedUpkeep.Blocked blocked =
         request.dryRun() ? null : SharedUpkeep.blocked(context).orElse(null);
     if (blocked == null || (request.pool() != null && !blocked.pools().contains(request.pool()))) {

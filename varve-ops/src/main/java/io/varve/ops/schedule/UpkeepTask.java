@@ -4,6 +4,9 @@ package io.varve.ops.schedule;
 import io.varve.api.Problem;
 import io.varve.api.hook.Hook;
 import io.varve.api.job.Job;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.run.Run;
+import io.varve.api.run.RunState;
 import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.UpkeepReport;
 import io.varve.api.system.AttentionItem;
@@ -15,6 +18,7 @@ import io.varve.engine.file.HangGuard;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
@@ -24,7 +28,9 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.health.TakeoverReadiness;
 import io.varve.ops.health.UpkeepRecord;
+import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.HookCoverage;
+import io.varve.ops.hook.Notifier;
 import io.varve.ops.job.FreedSpace;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.StalledJobs;
@@ -32,6 +38,7 @@ import io.varve.ops.machine.LibvirtWarnings;
 import io.varve.ops.policy.OptionalQuiescing;
 import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.run.RunHistory;
+import io.varve.ops.run.RunText;
 import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.SharedUpkeep;
 import java.io.IOException;
@@ -156,9 +163,30 @@ final class UpkeepTask {
 
   private void settleRuns() {
     try {
-      RunHistory.settle(context);
+      RunHistory.settle(context, this::reportInterrupted);
     } catch (IOException e) {
       context.warn("an interrupted run is not in the audit log yet: " + Problems.of(e).detail());
+    }
+  }
+
+  /// Nothing repeats an extra backup, and nobody may be watching it.
+  private void reportInterrupted(Run run) {
+    if (run.operation().equals(ProtectionOperations.BACK_UP_HOST.id())
+        && run.state() == RunState.INTERRUPTED) {
+      Notifier.send(
+              context,
+              List.of(
+                  new Failure(
+                      "run %.8s".formatted(run.id()),
+                      "the extra backup was interrupted: " + RunText.result(run.vms()),
+                      "Repeat it: varve backup now",
+                      null,
+                      run.vms().stream()
+                          .filter(vm -> !vm.state().hasSucceeded())
+                          .map(vm -> ScheduleSubject.vm(vm.name()).argument())
+                          .toList(),
+                      FailureCause.UNKNOWN)))
+          .forEach(log::hookFailed);
     }
   }
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class VmPeriodTest {
   /// `t` has taken a snapshot, and `s` has sent it. The errors are `T` and `S`, and `i` is an
-  /// interruption.
+  /// interruption. `m` marks a manual run.
   private static Run run(String steps) {
     List<RunMessage> errors = new ArrayList<>();
     if (steps.contains("T")) {
@@ -48,7 +48,7 @@ class VmPeriodTest {
             errors);
     return new Run(
         steps,
-        "keepUp",
+        steps.contains("m") ? "backUpHost" : "keepUp",
         "root",
         Channel.COMMAND,
         state,
@@ -69,6 +69,8 @@ class VmPeriodTest {
     "t S, FAILED, S",
     "ts tS, FAILED, tS",
     "ts T, FAILED, T",
+    "ts mS, FAILED, mS",
+    "s S, FAILED, S",
     "i, INTERRUPTED, i",
     "i ts, WARNINGS, i",
     "T i, FAILED, T"

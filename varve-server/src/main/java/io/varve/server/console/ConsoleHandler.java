@@ -24,7 +24,7 @@ public final class ConsoleHandler implements HttpHandler {
   /// The paths that the page's own router handles.
   private static final Pattern VIEW =
       Pattern.compile(
-          "/(|login|protection|cluster|activity|(settings|backups)(/.*)?|vms/.+|disks/.+)");
+          "/(|login|protection|cluster|activity|(settings|backups|runs)(/.*)?|vms/.+|disks/.+)");
 
   private final ConsoleLogins logins;
   private final PageFiles files;

@@ -130,6 +130,8 @@ class DrillIT {
 
   @Test
   void aGuestThatCannotSignalItsBootIsNotTested() {
+    bed.cli.run(drill("repo::offsite", "--memory 16M").split(" "));
+    ok(drill("repo::offsite", "--except db"));
     Cli.Result run =
         bed.cli.run(
             drill("repo::offsite", "--except db --timeout 1s")
@@ -137,6 +139,17 @@ class DrillIT {
                 .split(" "));
     assertThat(run.code()).isEqualTo(1);
     assertThat(run.out()).contains("not-tested");
+    assertThat(bed.cli.run("status").out())
+        .contains(
+            "! destination repo::offsite: the last drill failed for db, and could not test app");
+    ok(drill("repo::offsite", "--accept"));
+    assertThat(bed.cli.run("status").out())
+        .contains("(accepted)")
+        .doesNotContain("! destination repo::offsite");
+    bed.cli.run(
+        drill("repo::offsite", "--except db --timeout 1s")
+            .replace(" --pattern SeaBIOS", "")
+            .split(" "));
     assertThat(bed.cli.run("status").out())
         .contains("note: destination repo::offsite: the last drill could not test app");
   }

@@ -33,7 +33,7 @@ final class RestoreRows {
                   bed.cli.ok(
                       FindingBed.shell(
                               fix.command()
-                                  .replaceFirst("varve", "printf '%s\\n'")
+                                  .replaceFirst("varve", "printf '%s\n'")
                                   .replace("login:", "SeaBIOS")
                                   .replace("--timeout 1s", ""))
                           .lines()

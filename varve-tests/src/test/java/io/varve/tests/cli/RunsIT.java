@@ -137,6 +137,10 @@ class RunsIT {
         .contains("! other/web: not backed up to repo::other");
     assertThat(nights("other/web")).endsWith(NightState.FAILED);
     assertThat(nights("main/web")).endsWith(NightState.BACKED_UP);
+    long lines = ok("runs").lines().count();
+    upkeepIn(15);
+    upkeepIn(15);
+    assertThat(ok("runs")).hasLineCount(Math.toIntExact(lines + 1));
 
     Caller tenant = new Caller("bot", Role.OPERATOR, Set.of("main"), Channel.NETWORK);
     Run visible = call(tenant, RunOperations.SHOW, new NameRun(run.id()));
@@ -168,6 +172,16 @@ class RunsIT {
     FindingBed.shell("rm -rf %s/repo-main/data/*".formatted(folder));
     assertThat(run("backup check main").code()).isEqualTo(1);
     assertThat(ok("audit --limit 1")).contains("checkBackups", "failed");
+  }
+
+  @Test
+  void aCatalogThatCannotBeOpenedReachesTheHooks() throws IOException {
+    cli.ok("hook", "set", "log", "--on", "failure", "--match", "*", "--command", "cat >>log");
+    Files.delete(folder.resolve("home/catalog.db"));
+    Files.createDirectory(folder.resolve("home/catalog.db"));
+    assertThat(upkeepIn(15)).isEqualTo(1);
+    assertThat(folder.resolve("home/log")).content().contains("catalog.db");
+    assertThat(last().state()).isEqualTo(RunState.FAILED);
   }
 
   /// Returns a process whose backup is uploading, and would take minutes.
