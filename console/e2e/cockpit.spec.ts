@@ -284,7 +284,7 @@ test("shows a lost VM in Cockpit's menu before the page is opened", async () => 
   await page.goto(new URL("/users", cockpit.url).href);
   const entry = page.getByRole("listitem").filter({ hasText: "VM backups (Varve)" });
   await entry.locator("[id$='-error']").hover();
-  await expect(page.getByRole("tooltip")).toHaveText("1 VM is damaged or missing: web");
+  await expect(page.getByRole("tooltip")).toHaveText("1 problem found, affecting web");
   await entry.getByRole("link").click();
   await expect(link("Settings")).toHaveAttribute("href", "/varve#/settings");
 });

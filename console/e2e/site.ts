@@ -208,13 +208,10 @@ export async function submit(page: Page) {
 }
 
 /** The visible text of an element, without the commands that it quotes. */
-export const prose = (element: Locator) =>
-  element.evaluate((root: HTMLElement) =>
-    [...root.querySelectorAll("code")].reduce(
-      (text, code) => text.replace(code.innerText, ""),
-      root.innerText,
-    ),
-  );
+export async function prose(element: Locator): Promise<string> {
+  const commands = await element.locator("code:visible").allInnerTexts();
+  return commands.reduce((text, command) => text.replace(command, ""), await element.innerText());
+}
 
 /** Waits until the page has its data. */
 export async function settled(page: Page) {

@@ -34,4 +34,4 @@ public record Status(
             "The repositories that this host has written to; empty for a caller who is limited to"
                 + " pools.")
         List<RepositoryVerification> verifications,
-    Verdict verdict) {}
+    @Doc("Null only from a server of an earlier release.") @Nullable Verdict verdict) {}

@@ -56,7 +56,12 @@ final class StatusAction extends Action {
     Status status = session.call(ProtectionOperations.STATUS, new SystemRequest());
     List<HostRule> rules = unprotected(status).isEmpty() ? List.of() : rules(session);
     List<String> advised = without(unprotected(status), rules, HostRule::excepted);
-    List<String> head = new ArrayList<>(List.of(status.verdict().text()));
+    List<String> head =
+        new ArrayList<>(
+            List.of(
+                status.verdict() != null
+                    ? status.verdict().text()
+                    : status.ok() ? "no problems found" : "problems found"));
     List<String> notes = destinations(session, status);
     status
         .attention()
