@@ -64,13 +64,13 @@ public final class FailedDrills {
     Set<String> failed =
         new TreeSet<>(names(report, DrillOutcome.NOT_BOOTED, DrillOutcome.NOT_RESTORED));
     List<String> open =
-        Stream.ofNullable(old)
-            .flatMap(each -> each.failed.stream())
-            .filter(vm ->
-                untested.contains(vm)
-                    || report.skipped().stream()
-                        .anyMatch(each -> each.matches(Pattern.quote(vm) + "[: ].*")))
-            .toList();
+        (old == null ? List.<String>of() : old.failed)
+            .stream()
+                .filter(vm ->
+                    untested.contains(vm)
+                        || report.skipped().stream()
+                            .anyMatch(each -> each.matches(Pattern.quote(vm) + "[: ].*")))
+                .toList();
     failed.addAll(open);
     untested.removeAll(open);
     if (report.summary().ok() && open.isEmpty()) {
