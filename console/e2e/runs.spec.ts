@@ -47,7 +47,7 @@ test.beforeAll(async () => {
   for (const name of ["app", "db", "web"]) await host.libvirt.define(name);
   execFileSync("/usr/bin/qemu-img", ["resize", image("web"), "256M"]);
   const rule = "vm protect --all --direct --pool main --keep 7d --to repo::offsite --libvirt";
-  expect(await once(host.site.yesterday(...rule.split(" "), host.libvirt.uri), "exit")).toEqual([
+  expect(await once(host.site.daysAgo(1, ...rule.split(" "), host.libvirt.uri), "exit")).toEqual([
     0,
     null,
   ]);

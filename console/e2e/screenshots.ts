@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { execFileSync } from "node:child_process";
-import { rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { findings } from "./findings";
@@ -67,8 +68,29 @@ for (const colorScheme of ["light", "dark"] as const) {
   }
 }
 
+/** A host with direct backups for two weeks, in one night of which an image was missing. */
+async function withNights(use: (host: Host) => Promise<void>) {
+  const host = new Host();
+  try {
+    await host.start();
+    for (const name of ["db", "files", "mail", "shop"]) await host.libvirt.define(name);
+    const rule = "vm protect --all --direct --pool main --keep 7d --to repo::offsite --libvirt";
+    await once(host.site.daysAgo(14, ...rule.split(" "), host.libvirt.uri), "exit");
+    const image = join(host.libvirt.folder, "images/mail.qcow2");
+    for (let days = 13; days >= 0; days--) {
+      if (days === 2) renameSync(image, `${image}.away`);
+      await once(host.site.daysAgo(days, "upkeep"), "exit");
+      if (days === 2) renameSync(`${image}.away`, image);
+    }
+    await use(host);
+  } finally {
+    await host.remove();
+  }
+}
+
 // Runs after the tests above, because its backup holds the snapshot whose delete they preview.
 test("images of the docs", async ({ admin: page, demo }) => {
+  test.slow();
   const index: Record<string, Navigation> = {};
   async function publish(name: string) {
     const image = `console-${name}.png`;
@@ -106,6 +128,11 @@ test("images of the docs", async ({ admin: page, demo }) => {
   await page.goto(`${demo.origin}/backups`);
   await button(page, /backups? of shop/).click();
   await publish("backups");
+  await withNights(async (host) => {
+    await host.logIn(page.context());
+    await page.goto(`${host.origin}/runs`);
+    await publish("runs");
+  });
   writeFileSync(IMAGE_INDEX, JSON.stringify(index));
   execFileSync("node_modules/.bin/biome", ["format", "--write", IMAGE_INDEX]);
 });

@@ -87,15 +87,15 @@ export class Site {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** Starts a command with this site's home, whose clock is a day behind. */
-  yesterday(...words: string[]): ChildProcess {
+  /** Starts a command with this site's home, whose clock is some days behind. */
+  daysAgo(days: number, ...words: string[]): ChildProcess {
     const env = {
       ...process.env,
       NO_FAKE_STAT: "1",
       FAKETIME_DONT_FAKE_MONOTONIC: "1",
       FAKETIME_FORCE_MONOTONIC_FIX: "0",
     };
-    return spawn("faketime", ["-m", "-f", "-1d", VARVE, ...words, "--home", this.home], {
+    return spawn("faketime", ["-m", "-f", `-${days}d`, VARVE, ...words, "--home", this.home], {
       env,
       stdio: "ignore",
     });

@@ -129,20 +129,14 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
             SubjectKind.SERVICE,
             "hooks",
             message,
-            failureHook("syslog")
+            FixCommand.of(HookOperations.SET, "hook set")
+                .operand("name", "syslog")
+                .option("on", "failure")
                 .option("command", "logger -p err -t varve")
-                .to("Scrape the metrics, or if you monitor the system log, report failures there"))
-        .or(
-            failureHook("mail")
-                .option("mail", "root@localhost")
-                .to("Send mail through this host's mail server, or name another"))
+                .to(
+                    "Send mail with 'varve hook set mail --on failure --mail ADDRESS', scrape the"
+                        + " metrics, or use the system log if you monitor it"))
         .advice();
-  }
-
-  private static FixCommand failureHook(String name) {
-    return FixCommand.of(HookOperations.SET, "hook set")
-        .operand("name", name)
-        .option("on", "failure");
   }
 
   private void undelivered(Deliveries.Failing hook) {

@@ -149,8 +149,7 @@ final class UpkeepRows {
                     schedule(bed);
                     bed.ok("hook remove log");
                   },
-                  RUN,
-                  RUN.then(UpkeepRows::disarmMail))
+                  RUN)
               .with(Trait.ADVICE));
 
   private UpkeepRows() {}
@@ -218,11 +217,5 @@ final class UpkeepRows {
     bed.hide(bed.folder.resolve("store"));
     bed.upkeep();
     bed.unhide();
-  }
-
-  /// A test must never reach the machine's mail server.
-  private static void disarmMail(FindingBed bed) {
-    assertThat(new FindingReporters(bed, null).status()).isEmpty();
-    bed.ok("hook set mail --on failure --command true");
   }
 }
