@@ -46,7 +46,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
   static Fix freeSpace() {
     return FixCommand.of(SnapshotOperations.FIND, "snapshot find")
         .option("by", "space")
-        .to("Grow the file system, or delete snapshots. List the largest");
+        .listing("Grow the file system, or delete snapshots", "the largest");
   }
 
   void space() {
@@ -178,7 +178,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
                         Count.of(snapshots.size(), "snapshot"),
                         SnapshotHistory.FORGOTTEN_AFTER.toDays(),
                         snapshots.getFirst().name()),
-                list(disk).to("Delete them, or hold those that you need. List them"))
+                list(disk).listing("Delete them, or hold those that you need", "them"))
             .advice();
       }
     }

@@ -410,9 +410,9 @@ record DestinationChecks(
                       .formatted(
                           Count.of(backups.size(), "backup"), Findings.some(backups), problem),
                   check(repository)
-                      .to(
-                          "The next backup repairs those whose data a snapshot still has. List the"
-                              + " rest"))
+                      .listing(
+                          "The next backup repairs those whose data a snapshot still has",
+                          "the rest"))
               .or(
                   FixCommand.manual(
                       "Delete each that stays damaged: varve backup delete %s %s"

@@ -136,6 +136,19 @@ final class FixCommand {
         then + " try again.");
   }
 
+  /// For a command that only helps to follow the advice.
+  ///
+  /// @param advice a sentence without its full stop
+  Fix listing(String advice, String what) {
+    return new Fix(
+        "%s. List %s: %s".formatted(advice, what, line),
+        operation,
+        new TreeMap<>(arguments),
+        line.toString(),
+        null,
+        advice + ".");
+  }
+
   Fix discarding(String data, String purpose) {
     return new Fix(
         "%s, which discards %s: %s".formatted(purpose, data, line),

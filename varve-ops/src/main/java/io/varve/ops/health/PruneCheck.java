@@ -102,7 +102,7 @@ record PruneCheck(OperationContext context, Findings found) {
   private static Fix list(Repositories.Entry entry) {
     return FixCommand.of(BackupOperations.LIST, "backup list")
         .operand("repository", entry.name())
-        .to("Grow the file system, or keep fewer backups. List them");
+        .listing("Grow the file system, or keep fewer backups", "them");
   }
 
   private static Fix automate(Repositories.Entry entry) {

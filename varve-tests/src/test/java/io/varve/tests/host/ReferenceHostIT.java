@@ -108,6 +108,10 @@ class ReferenceHostIT {
     host.sh("work 1; on_day -4 varve upkeep");
     Observation onDriveA = host.observe();
     host.sh("connect b /srv/backup; work 2; on_day -1 varve upkeep");
+    assertThat(host.sh("varve runs last -H | cut -f1,2,8").lines())
+        .contains(
+            "app\tbacked up\trepo::b", "files\tbacked up\trepo::b", "mail\tbacked up\trepo::b")
+        .noneMatch(line -> line.contains("failed"));
     Observation lastNight = host.observe();
     host.sh("work 3");
     Observation now = host.observe();
