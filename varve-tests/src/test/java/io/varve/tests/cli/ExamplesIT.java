@@ -78,6 +78,7 @@ class ExamplesIT {
           Map.entry("varve replica", "pool create usb /srv/usb"),
           Map.entry("varve disk send", "pool create usb /srv/usb"),
           Map.entry("varve repo remove", REPO),
+          Map.entry("varve runs", REPO + "; backup create shop offsite"),
           Map.entry(
               "varve backup", REPO + "; snapshot create shop@nightly; backup create shop offsite"),
           Map.entry("varve token revoke", "token create ci --role viewer"),

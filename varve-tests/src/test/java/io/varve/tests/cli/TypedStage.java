@@ -24,7 +24,7 @@ final class TypedStage implements AutoCloseable {
   /// What a VM or a host of its own, or much time, would take: tests of those verbs do that.
   private static final Pattern ELSEWHERE =
       Pattern.compile(
-          "varve (demo|self-test|console|(copy|replica) serve|pool (un)?share|cluster"
+          "varve (demo|self-test|console|backup now|(copy|replica) serve|pool (un)?share|cluster"
               + " (?!status)|host|vm take-in|vm"
               + " (add|verify|restore|adopt|define|flatten|migrate|release|resume|serve|set|start|stop)|\\w+"
               + " (receive|(send|vms|protect|replicate)"
