@@ -75,6 +75,7 @@ final class ExtraBackup {
   }
 
   static HostBackup run(BackUpHost request, OperationContext context) throws IOException {
+    context.cluster().ifPresent(cluster -> cluster.view().requireQuorum());
     List<HostRule> rules = HostRuleRun.list(new ListHostRules(request.libvirt()), context);
     for (HostRule rule : rules) {
       if (rule.problem() != null) {

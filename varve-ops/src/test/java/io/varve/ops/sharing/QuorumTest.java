@@ -56,6 +56,7 @@ class QuorumTest {
           "previewRevert",
           // They change only this home.
           "acceptRestore",
+          "cancelRun",
           "detachWord",
           "forgetPool",
           "removeHook",
@@ -68,6 +69,7 @@ class QuorumTest {
           "checkBackups",
           "lockRepository",
           // Their handlers require the quorum.
+          "backUpHost",
           "createPool",
           "createToken",
           "keepUp",
