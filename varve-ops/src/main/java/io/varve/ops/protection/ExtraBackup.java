@@ -40,6 +40,7 @@ import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.Notifier;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.policy.HostRules;
+import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.vm.VmAddresses;
 import io.varve.ops.vm.VmHandlers;
 import java.io.IOException;
@@ -153,6 +154,10 @@ final class ExtraBackup {
         run.failed("VM " + report.vm(), null, step.problem(), step.cure());
       }
     }
+    // A VM that has had its protection before may have no snapshot due.
+    if (run.soFar().orElseThrow().vms().stream().noneMatch(vm -> vm.name().equals(report.vm()))) {
+      backUp(new PolicyResolver(context).show(report.vm()));
+    }
   }
 
   private static List<String> values(VmPolicy policy, ProtectionSetting setting) {
@@ -242,6 +247,10 @@ final class ExtraBackup {
             context);
     run.taken("VM " + vm, taken.name(), Enums.convert(taken.reached(), Consistency.class));
     taken.troubles().forEach(text -> run.note("VM " + vm, text));
-    taken.notInPool().forEach(device -> run.note("VM " + vm, "not included: " + device));
+    taken
+        .notInPool()
+        .forEach(device ->
+            context.warn(
+                "the snapshot of VM '%s' lacks %s, which is in no pool".formatted(vm, device)));
   }
 }
