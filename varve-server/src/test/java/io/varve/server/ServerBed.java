@@ -112,7 +112,11 @@ final class ServerBed implements AutoCloseable {
   }
 
   DiskServer serving(InstantSource clock) throws IOException {
-    return start(own, new ServeOptions(sockets, home, null, System.err::println, List.of(), clock));
+    return serving(clock, System.err::println);
+  }
+
+  DiskServer serving(InstantSource clock, Consumer<String> log) throws IOException {
+    return start(own, new ServeOptions(sockets, home, null, log, List.of(), clock));
   }
 
   /// An engine with another home that shares the pool.

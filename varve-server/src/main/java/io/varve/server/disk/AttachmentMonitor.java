@@ -8,6 +8,7 @@ import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.server.runtime.ServerLog;
+import io.varve.server.runtime.ThreadDump;
 import java.io.IOException;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -32,11 +33,17 @@ final class AttachmentMonitor {
   /// The pools whose revocations are being checked.
   private final Set<UUID> checking = ConcurrentHashMap.newKeySet();
 
+  /// The disks that are being closed, each by a thread of its own.
+  private final Set<OpenDisk> closing = ConcurrentHashMap.newKeySet();
+
   /// The last failure that was logged, by epoch.
   private final Map<UUID, String> logged = new ConcurrentHashMap<>();
 
   /// The same by pool, for [#poll].
   private final Map<UUID, String> unreadable = new ConcurrentHashMap<>();
+
+  /// The same by epoch, for [#close].
+  private final Map<UUID, String> unclosed = new ConcurrentHashMap<>();
 
   private volatile boolean starting = true;
 
@@ -65,7 +72,8 @@ final class AttachmentMonitor {
       List<Attachment> own = table.attachments();
       logged.keySet().retainAll(own.stream().map(Attachment::epoch).toList());
       for (Attachment row : own) {
-        if (!row.needsReset() && table.find(row.disk().toString()) == null) {
+        String key = row.disk().toString();
+        if (!row.needsReset() && table.find(key) == null && !table.isHung(key)) {
           reopen(row);
         }
       }
@@ -117,11 +125,30 @@ final class AttachmentMonitor {
 
   /// Starts a check of each pool that has open disks. A pool that hangs delays no other.
   void pollRevocations() {
+    reportHangs();
     table.entries().stream()
         .map(disk -> disk.known().pool())
         .distinct()
         .filter(checking::add)
         .forEach(pool -> Thread.ofPlatform().daemon().name("revocations").start(() -> poll(pool)));
+  }
+
+  private void reportHangs() {
+    List<String> hung =
+        table.entries().stream()
+            .filter(disk -> disk.deadline().expire())
+            .map(OpenDisk::name)
+            .sorted()
+            .toList();
+    if (!hung.isEmpty()) {
+      log.error(
+          "closing %s has taken more than %d s: refusing %s until that ends. Thread dump:"
+              .formatted(
+                  String.join(", ", hung),
+                  CloseDeadline.LIMIT.toSeconds(),
+                  hung.size() == 1 ? "this disk" : "these disks"));
+      ThreadDump.lines().forEach(log::info);
+    }
   }
 
   private void poll(UUID pool) {
@@ -139,7 +166,7 @@ final class AttachmentMonitor {
     }
   }
 
-  /// Disconnects the clients of the disks whose epochs are revoked, and closes those disks.
+  /// Starts closing the disks whose epochs are revoked. A disk that hangs delays no other.
   private void closeRevoked(UUID pool) {
     List<OpenDisk> disks =
         table.entries().stream().filter(disk -> disk.known().pool().equals(pool)).toList();
@@ -150,13 +177,31 @@ final class AttachmentMonitor {
             .collect(Collectors.toSet());
     for (OpenDisk disk : disks) {
       Attachment row = disk.attachment();
-      if (row != null && !live.contains(row.epoch()) && !disk.restoreRow()) {
+      if (row != null && !live.contains(row.epoch()) && closing.add(disk)) {
+        Thread.ofPlatform()
+            .daemon()
+            .name("close " + disk.name())
+            .start(() -> close(disk, row.epoch()));
+      }
+    }
+  }
+
+  /// Disconnects the disk's clients and closes it, unless its row was only lost.
+  private void close(OpenDisk disk, UUID epoch) {
+    try {
+      if (!disk.restoreRow()) {
         log.warning(
             "%s was detached by force or taken over: disconnecting its clients"
                 .formatted(disk.name()));
         table.closeRevoked(disk);
         onEvicted.run();
       }
+    } catch (VarveException e) {
+      if (!e.reason().equals(unclosed.put(epoch, e.reason()))) {
+        log.error("cannot close %s: %s".formatted(disk.name(), e.reason()));
+      }
+    } finally {
+      closing.remove(disk);
     }
   }
 }

@@ -209,12 +209,12 @@ public final class ExportManager implements ExportControl {
     return others;
   }
 
-  private void revoke(OpenDisk disk) {
+  private void revoke(OpenDisk disk) throws IOException {
     Attachment row = disk.attachment();
     if (row != null) {
       attachments.update(List.of(row), Attachment::revoked);
     }
-    table.closeRevoked(disk);
+    disk.deadline().run(() -> table.closeRevoked(disk));
   }
 
   /// The other entries that export this disk or snapshot; none for a pool or a pattern.

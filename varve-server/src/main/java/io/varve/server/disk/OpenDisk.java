@@ -43,8 +43,8 @@ final class OpenDisk {
   /// Changed under this object's lock.
   private final Set<Client> clients = ConcurrentHashMap.newKeySet();
 
-  /// Processes that had the disk earlier, and may have cached its content. Guarded by this.
-  private final Set<ClientProcess> awaited = new HashSet<>();
+  /// Processes that had the disk earlier, and may have cached its content. Changed under the lock.
+  private final Set<ClientProcess> awaited = ConcurrentHashMap.newKeySet();
 
   private Instant graceEnd = Instant.MIN;
   private int pins;
@@ -57,9 +57,7 @@ final class OpenDisk {
   /// The row as this object last read or wrote it; null for a snapshot.
   private volatile @Nullable Attachment attachment;
 
-  /// Held while the disk is closed, but not while it is opened. Opening waits for other processes'
-  /// operations, which may ask meanwhile what is open.
-  private final Object closing = new Object();
+  private final CloseDeadline deadline;
 
   private record Opened(HeldDisk held, GatedDevice device) {}
 
@@ -86,6 +84,7 @@ final class OpenDisk {
     this.attachments = attachments;
     this.clock = clock;
     this.onClosed = onClosed;
+    this.deadline = new CloseDeadline(known.address().toString(), clock);
   }
 
   DiskHost.Known known() {
@@ -132,12 +131,19 @@ final class OpenDisk {
     return Objects.requireNonNull(opened).device;
   }
 
-  /// Null unless it is open. Waits if it is being closed.
+  CloseDeadline deadline() {
+    return deadline;
+  }
+
+  /// Null unless it is open. Waits if it is being closed, but not if it is being opened: that waits
+  /// for the operations of other processes, which may ask meanwhile what is open.
   @Nullable HeldDisk heldNow() {
-    synchronized (closing) {
-      Opened now = opened;
-      return closed || now == null ? null : now.held;
+    if (closed) {
+      deadline.await();
+      return null;
     }
+    Opened now = opened;
+    return now == null || deadline.isHung() ? null : now.held;
   }
 
   /// Waits for a client that is just leaving, and returns false if the disk has closed.
@@ -157,7 +163,16 @@ final class OpenDisk {
   /// Keeps the disk open until [#unpin]. Returns false if it has been closed.
   ///
   /// @param opener called for the first pin
-  synchronized boolean pin(Supplier<HeldDisk> opener) {
+  /// @throws BusyException if closing it hangs
+  boolean pin(Supplier<HeldDisk> opener) {
+    if (closed) {
+      deadline.await();
+    }
+    deadline.refuseIfHung();
+    return pinLocked(opener);
+  }
+
+  private synchronized boolean pinLocked(Supplier<HeldDisk> opener) {
     if (opened == null && !closed) {
       opening = true;
       try {
@@ -231,7 +246,15 @@ final class OpenDisk {
   }
 
   /// Stops awaiting processes that have exited or are unknown, once the grace period is over.
-  synchronized void expire() throws IOException {
+  void expire() throws IOException {
+    if (awaited.isEmpty()) {
+      expireLocked();
+    } else {
+      deadline.run(this::expireLocked);
+    }
+  }
+
+  private synchronized void expireLocked() throws IOException {
     if (opened != null && !stopping && clock.instant().isAfter(graceEnd)) {
       for (ClientProcess process : List.copyOf(awaited)) {
         if (!process.isAlive()) {
@@ -301,19 +324,19 @@ final class OpenDisk {
 
   /// The row outlasts the image lock, so that the disk is never open without one.
   private void close(boolean updateRow) {
-    synchronized (closing) {
-      closed = true;
-      try {
-        held().close();
-        Attachment row = attachment;
-        if (updateRow && row != null && awaited.isEmpty()) {
-          attachments.release(row);
-        } else if (updateRow && writeRow() && row != null) {
-          attachments.seal(row);
-        }
-      } finally {
-        onClosed.accept(this);
+    deadline.begin();
+    closed = true;
+    try {
+      held().close();
+      Attachment row = attachment;
+      if (updateRow && row != null && awaited.isEmpty()) {
+        attachments.release(row);
+      } else if (updateRow && writeRow() && row != null) {
+        attachments.seal(row);
       }
+    } finally {
+      onClosed.accept(this);
+      deadline.end();
     }
     notifyAll();
   }
@@ -329,6 +352,7 @@ final class OpenDisk {
         return;
       }
       evicting = true;
+      deadline.begin();
       clients.forEach(client -> client.connection.disconnect());
       limiter.lift();
       await(clients::isEmpty);

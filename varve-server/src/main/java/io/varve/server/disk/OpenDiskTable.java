@@ -178,6 +178,12 @@ final class OpenDiskTable {
     disk.evict(row == null ? Runnable::run : close -> host.attachments().closeRevoked(row, close));
   }
 
+  /// True if closing the disk has missed its deadline. Its files are then still open.
+  boolean isHung(String key) {
+    OpenDisk disk = open.get(key);
+    return disk != null && disk.deadline().isHung();
+  }
+
   /// Null unless the disk is open.
   @Nullable OpenDisk find(String key) {
     OpenDisk disk = open.get(key);
