@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.cli.text.Words;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,6 +21,9 @@ final class Help {
   private static final String COMMON = "commonOptions";
   private static final int NAME_COLUMN = 22;
   private static final int WIDTH = 80;
+
+  /// The number of examples that precede the options in help that has [sections][HelpSection].
+  private static final int FIRST_EXAMPLES = 3;
 
   /// Commands that work and have help, but are not listed.
   private static final List<String> EARLIER_SPELLINGS =
@@ -80,6 +84,7 @@ final class Help {
     usage.width(WIDTH).description(paragraphs(usage.description()));
     Map<String, CommandLine.IHelpSectionRenderer> sections = command.getHelpSectionMap();
     sections.put(UsageMessageSpec.SECTION_KEY_DESCRIPTION, Help::description);
+    sections.put(UsageMessageSpec.SECTION_KEY_FOOTER_HEADING, Help::examplesHeading);
     sections.put(UsageMessageSpec.SECTION_KEY_FOOTER, Help::examples);
     sections.put(UsageMessageSpec.SECTION_KEY_PARAMETER_LIST, Help::parameters);
     sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, _ -> "");
@@ -193,6 +198,10 @@ final class Help {
   private static String entry(String name, String text) {
     StringBuilder entry = new StringBuilder();
     String start = name;
+    if (name.length() > NAME_COLUMN) {
+      entry.append("  %s%n".formatted(name));
+      start = "";
+    }
     for (String line : Words.wrap(text, WIDTH - NAME_COLUMN - 3)) {
       entry.append(("  %-" + NAME_COLUMN + "s %s%n").formatted(start, line));
       start = "";
@@ -200,10 +209,25 @@ final class Help {
     return entry.toString();
   }
 
-  /// Examples are not wrapped, so that they can be copied.
+  private static String examplesHeading(CommandLine.Help help) {
+    if (HelpSection.of(help.commandSpec()).isEmpty()) {
+      return help.footerHeading();
+    }
+    return lastExamples(help.commandSpec()).isEmpty() ? "" : "%nMore examples:%n".formatted();
+  }
+
   private static String examples(CommandLine.Help help) {
-    String[] lines = help.commandSpec().usageMessage().footer();
-    return lines.length == 0 ? "" : (String.join("%n", lines) + "%n").formatted();
+    return verbatim(lastExamples(help.commandSpec()));
+  }
+
+  private static List<String> lastExamples(CommandSpec spec) {
+    int first = HelpSection.of(spec).isEmpty() ? 0 : FIRST_EXAMPLES;
+    return Arrays.stream(spec.usageMessage().footer()).skip(first).toList();
+  }
+
+  /// Examples are not wrapped, so that they can be copied.
+  private static String verbatim(List<String> lines) {
+    return lines.isEmpty() ? "" : (String.join("%n", lines) + "%n").formatted();
   }
 
   static String firstSentence(String[] description) {
@@ -217,8 +241,29 @@ final class Help {
   }
 
   private static String ownOptions(CommandLine.Help help) {
-    List<OptionSpec> own = own(help.commandSpec());
-    return own.isEmpty() ? "" : "%nOptions:%n".formatted() + help.optionListExcludingGroups(own);
+    CommandSpec spec = help.commandSpec();
+    List<HelpSection> sections = HelpSection.of(spec);
+    if (sections.isEmpty()) {
+      List<OptionSpec> own = own(spec);
+      return own.isEmpty() ? "" : "%nOptions:%n".formatted() + help.optionListExcludingGroups(own);
+    }
+    StringBuilder text = new StringBuilder("%nExamples:%n".formatted());
+    text.append(
+        verbatim(Arrays.stream(spec.usageMessage().footer()).limit(FIRST_EXAMPLES).toList()));
+    for (HelpSection section : sections) {
+      text.append("%n%s:%n".formatted(section.title()));
+      for (OptionSpec option : section.options()) {
+        String value = option.arity().max() > 0 ? "=" + option.paramLabel() : "";
+        String description = String.join(" ", option.description());
+        text.append(entry(HelpSection.names(option) + value, description));
+      }
+      if (!section.text().isEmpty()) {
+        text.append(section.options().isEmpty() ? "" : System.lineSeparator());
+        Words.wrap(section.text(), WIDTH - 2)
+            .forEach(line -> text.append("  %s%n".formatted(line)));
+      }
+    }
+    return text.toString();
   }
 
   private static String common(CommandLine.Help help) {

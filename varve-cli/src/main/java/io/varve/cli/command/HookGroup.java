@@ -40,25 +40,41 @@ final class HookGroup {
   @Command(
       name = "set",
       description = {
-        "Creates or replaces a hook.",
-        "",
-        "before-snapshot and after-snapshot run around each snapshot that a schedule, replication"
-            + " or backup takes. The after hook also runs if the snapshot failed. failure runs when"
-            + " upkeep ends with a problem of 'varve status' or a scrub finds damage, and once a"
-            + " day while that persists. resolved runs when such a problem has gone, and upkeep-ok"
-            + " after each upkeep without one. report runs once a night, with the result of each"
-            + " VM.",
-        "",
-        "A webhook gets the event as a JSON POST. A command gets the same JSON on standard input,"
-            + " and the variables VARVE_HOOK_EVENT, _HOST, _VM, _DISKS, _SNAPSHOT, _RESULT,"
-            + " _SUMMARY and _TEXT.",
+        "Creates or replaces a hook, which sends mail, runs a command or calls a webhook.",
       },
-      footerHeading = "%nExamples:%n",
       footer = {
         "  varve hook set syslog --on failure --command 'logger -t varve'",
         "  varve hook set mail --on report --mail admin@example.org",
         "  varve hook set flush --on before-snapshot --match shop --command sync",
       })
+  @OptionGroup(
+      title = "Common options",
+      options = {"--on", "--mail", "--command", "--url"})
+  @OptionGroup(
+      title = "Events",
+      options = {"--match", "--required", "--timeout"},
+      text =
+          "report runs once a night, with the result of each VM. failure runs when upkeep"
+              + " ends with a problem of 'varve status' or a scrub finds damage, and once a day"
+              + " while that persists. resolved runs when such a problem has gone, and upkeep-ok"
+              + " after each upkeep without one. before-snapshot and after-snapshot run around"
+              + " each snapshot that a schedule, replication or backup takes. The after hook also"
+              + " runs if the snapshot failed.")
+  @OptionGroup(
+      title = "Mail",
+      options = {
+        "--mail-server",
+        "--mail-user",
+        "--mail-password-file",
+        "--mail-from",
+        "--mail-ca"
+      })
+  @OptionGroup(
+      title = "Commands and webhooks",
+      text =
+          "A webhook gets the event as a JSON POST. A command gets the same JSON on"
+              + " standard input, and the variables VARVE_HOOK_EVENT, _HOST, _VM, _DISKS,"
+              + " _SNAPSHOT, _RESULT, _SUMMARY and _TEXT.")
   static final class Put extends Action {
     @Parameters(
         index = "0",

@@ -122,15 +122,26 @@ public final class ManPages {
     if (!own.isEmpty()) {
       page.append(".SH OPTIONS\n");
     }
-    for (OptionSpec option : own) {
-      String value = option.arity().max() > 0 ? "=" + option.paramLabel() : "";
-      entry(
-          page, String.join(", ", option.names()) + value, String.join(" ", option.description()));
+    List<HelpSection> sections = HelpSection.of(spec);
+    if (sections.isEmpty()) {
+      own.forEach(option -> option(page, option));
+    }
+    for (HelpSection section : sections) {
+      page.append(".SS ").append(escaped(section.title())).append('\n');
+      section.options().forEach(option -> option(page, option));
+      if (!section.text().isEmpty()) {
+        page.append(".PP\n").append(escaped(section.text())).append('\n');
+      }
     }
     if (spec.parent() != null) {
       page.append(own.isEmpty() ? ".SH OPTIONS\n" : ".PP\n");
       page.append("See varve(1) for the global options.\n");
     }
+  }
+
+  private static void option(StringBuilder page, OptionSpec option) {
+    String value = option.arity().max() > 0 ? "=" + option.paramLabel() : "";
+    entry(page, HelpSection.names(option) + value, String.join(" ", option.description()));
   }
 
   private static void entry(StringBuilder page, String name, String text) {

@@ -17,35 +17,39 @@ import picocli.CommandLine.Parameters;
     name = "set",
     description = {
       "Changes the settings of a pool.",
-      "",
-      "--undelete-for sets a grace period for snapshots and disks deleted from now on ('varve",
-      "snapshot undelete', 'varve disk undelete'). After it, their space is freed by the",
-      "next delete, 'varve job run' or 'varve pool collect'. By default, space is freed at",
-      "once.",
-      "",
-      "--compact-depth and --compact-dead compact the pool whenever its jobs run ('varve pool",
-      "compact'). Compaction never deletes a snapshot.",
-      "",
-      "With subclusters (--extended-l2), the first write after a snapshot does not copy the",
-      "rest of its cluster. They require QEMU 5.2 or newer.",
-      "",
-      "--reserve is the free space that imports and merges leave untouched (default: 5%% of",
-      "the file system, at most 1 GiB). VARVE_RESERVE overrides it.",
-      "",
-      "--io-mode direct makes 'varve serve' bypass the host's page cache for the disks that it",
-      "opens from now on. Shared pools are direct by default, and other pools buffered.",
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  varve pool set main --undelete-for 24h",
+      "  varve pool set main --reserve 20G",
+      "  varve pool set main --read-rate 50M",
       "  varve pool set main --undelete-for none",
       "  varve pool set main --compact-depth 64 --compact-dead 30%%",
       "  varve pool set main --extended-l2 off",
-      "  varve pool set main --reserve 20G",
       "  varve pool set main --io-mode direct",
       "  varve pool set main --auto-refresh off",
-      "  varve pool set main --read-rate 50M",
     })
+@OptionGroup(
+    title = "Common options",
+    options = {"--undelete-for", "--reserve", "--read-rate"})
+@OptionGroup(
+    title = "Free space",
+    options = {"--compact-depth", "--compact-dead", "--auto-refresh"},
+    text =
+        "The pool is compacted whenever its jobs run ('varve pool compact'), which never"
+            + " deletes a snapshot. After the undelete period, the next delete, 'varve job run'"
+            + " or 'varve pool collect' frees the space. The default reserve is 5% of the file"
+            + " system, and at most 1 GiB; VARVE_RESERVE overrides it.")
+@OptionGroup(
+    title = "I/O",
+    options = {"--extended-l2", "--io-mode"},
+    text =
+        "With subclusters, the first write after a snapshot does not copy the rest of its"
+            + " cluster. They require QEMU 5.2 or newer. With direct I/O, 'varve serve' bypasses"
+            + " the host's page cache for the disks that it opens from now on. Shared pools are"
+            + " direct by default, and other pools buffered.")
+@OptionGroup(
+    title = "Clusters",
+    options = {"--takeover", "--takeover-delay"})
 final class PoolSettings extends Action {
   @Parameters(index = "0", paramLabel = "POOL")
   String pool = "";
@@ -54,7 +58,9 @@ final class PoolSettings extends Action {
       names = "--undelete-for",
       paramLabel = "TIME",
       converter = SpanConverter.class,
-      description = "90min, 24h, 7d, 2w or none")
+      description =
+          "how long deleted snapshots and disks can be undeleted: 90min, 24h, 7d, 2w or none (the"
+              + " default)")
   @Nullable String undeleteFor;
 
   @Option(

@@ -62,26 +62,38 @@ final class RepoGroup {
       name = "add",
       description = {
         "Adds a repository, and creates it if the location is empty.",
-        "LOCATION is a directory, or s3:https://HOST/BUCKET[/PREFIX]. The password is read from"
-            + " --password-file, RESTIC_PASSWORD_FILE or RESTIC_PASSWORD, and the credentials from"
-            + " --credentials, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Varve's home"
-            + " directory stores the repository's master key and the credentials. Every command"
-            + " obeys HTTPS_PROXY, HTTP_PROXY and NO_PROXY.",
-        "",
-        "With --lock, every object stays under Object Lock in compliance mode for at least that"
-            + " time. Nobody can delete it earlier, and it is billed until then.",
-        "",
-        "Deleted backups use space until restic prunes the repository. With --auto-prune, upkeep"
-            + " does that when it is worthwhile, and checks the result.",
-        "",
-        "Upkeep reads a share of a directory's data back each night, and repairs what it can. A"
-            + " provider may bill that traffic, so a bucket needs --verify.",
-        "",
-        "Repeat the command to change a setting or the credentials. The value none removes"
-            + " --lock, --region, --cacert or --as-of.",
+        "LOCATION is a directory, or s3:https://HOST/BUCKET[/PREFIX]. Repeat the command"
+            + " to change a setting or the credentials.",
       },
-      footerHeading = "%nExample:%n",
-      footer = "  varve repo add offsite /srv/backups --password-file backup.password")
+      footer = {
+        "  varve repo add offsite /srv/backups --password-file backup.password",
+      })
+  @OptionGroup(
+      title = "Common options",
+      options = {"--password-file", "--auto-prune", "--verify", "--rate"})
+  @OptionGroup(
+      title = "Password and maintenance",
+      options = {"--recreate"},
+      text =
+          "The password may also be in RESTIC_PASSWORD_FILE or RESTIC_PASSWORD. Varve's"
+              + " home directory stores the repository's master key and the credentials. Deleted"
+              + " backups use space until restic prunes the repository. Upkeep reads a share of a"
+              + " directory's data back each night, and repairs what it can. A provider may bill"
+              + " that traffic, so a bucket needs --verify.")
+  @OptionGroup(
+      title = "S3 buckets",
+      options = {"--credentials", "--region", "--addressing", "--cacert"},
+      text =
+          "The credentials may also be in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+              + " Every command obeys HTTPS_PROXY, HTTP_PROXY and NO_PROXY. The value none removes"
+              + " --region or --cacert.")
+  @OptionGroup(
+      title = "Immutable backups",
+      options = {"--lock", "--as-of"},
+      text =
+          "Every object stays under Object Lock in compliance mode for at least that time."
+              + " Nobody can delete it earlier, and it is billed until then. The value none"
+              + " removes either setting.")
   static final class Add extends Action {
 
     @Parameters(index = "0", paramLabel = "NAME")

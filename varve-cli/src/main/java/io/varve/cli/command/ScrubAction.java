@@ -28,26 +28,35 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "scrub",
     description = {
-      "Finds bit rot in snapshots, and repairs it from replicas. It reads every frozen layer and"
-          + " VM state, compares it with its checksums, and names the snapshots, disks and ranges"
-          + " that are damaged. VMs keep running.",
-      "",
-      "Checksums are computed after a snapshot: by 'varve serve', 'varve upkeep'"
-          + " or the first scrub. Active layers, compute snapshots and external storage have none.",
-      "",
-      "A snapshot that another program has changed is not repaired unasked: keep the change with"
-          + " --accept, or undo it with --repair --discard-changes. A repair keeps what it"
-          + " overwrites in the pool's set-aside directory.",
-      "",
-      "Exit code 0: everything matches. 1: something is damaged, or could not be checked.",
+      "Finds bit rot in snapshots, and repairs it from replicas.",
+      "It compares every frozen layer and VM state with its checksums, and names what"
+          + " is damaged. VMs keep running. It exits with 1 if something is damaged, or could"
+          + " not be checked.",
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  varve scrub                            # all pools",
       "  varve scrub main/shop --repair",
       "  varve scrub main --every 30d --rate 50M",
       "  varve scrub --status",
     })
+@OptionGroup(
+    title = "Common options",
+    options = {"--repair", "--every", "--rate", "--status"})
+@OptionGroup(
+    title = "Repair",
+    options = {"--damaged", "--from", "--trust-source"},
+    text = "A repair keeps what it overwrites in the pool's set-aside directory.")
+@OptionGroup(
+    title = "Snapshots that another program has changed",
+    options = {"--accept", "--discard-changes"},
+    text =
+        "They are not repaired unasked. Keep the change with --accept, or undo it with"
+            + " --repair --discard-changes.")
+@OptionGroup(
+    title = "Checksums",
+    text =
+        "They are computed after a snapshot: by 'varve serve', 'varve upkeep' or the"
+            + " first scrub. Active layers, compute snapshots and external storage have none.")
 final class ScrubAction extends Action {
   private static final int SHOWN_RANGES = 4;
 

@@ -20,24 +20,10 @@ import picocli.CommandLine.Parameters;
     name = "delete",
     aliases = "rm",
     description = {
-      "Deletes snapshots, in any order. The names disappear at once. --dry-run shows exactly",
-      "what would be freed and moved.",
-      "",
-      "A storage snapshot without children is removed with its file. With one child, a job",
-      "merges the two layers in the direction that moves less data; if a running VM prevents",
-      "that, the job waits. With several children, the file is kept until only one remains.",
-      "A compute snapshot frees its clusters inside the image, and punches holes if the",
-      "storage supports it.",
-      "",
-      "With --grace, or the pool's --undelete-for setting, a storage snapshot can be",
-      "recovered for a time ('varve snapshot undelete') and uses its space until then.",
-      "--older-than and --keep select several snapshots, and skip those that are held or",
-      "have clones.",
-      "",
-      "A delete breaks an outside overlay on the snapshot, unless Varve finds it in a",
-      "libvirt domain. Protect such a snapshot with 'varve snapshot hold'.",
+      "Deletes snapshots, in any order.",
+      "A delete breaks an outside overlay on the snapshot, unless Varve finds it in a"
+          + " libvirt domain. Protect such a snapshot with 'varve snapshot hold'.",
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  varve snapshot delete shop@clean --dry-run",
       "  varve snapshot delete shop@monday..friday       # all from monday up to friday",
@@ -47,6 +33,22 @@ import picocli.CommandLine.Parameters;
       "  varve snapshot delete shop --keep 5              # all but the last 5",
       "  varve snapshot delete 'shop@test-*'",
     })
+@OptionGroup(
+    title = "Common options",
+    options = {"--dry-run", "--grace", "--background"})
+@OptionGroup(
+    title = "Select several snapshots",
+    options = {"--older-than", "--keep"},
+    text = "Both skip snapshots that are held or have clones.")
+@OptionGroup(
+    title = "What happens to the data",
+    text =
+        "The names disappear at once. A storage snapshot without children is removed with"
+            + " its file. With one child, a job merges the two layers in the direction that"
+            + " moves less data; if a running VM prevents that, the job waits. With several"
+            + " children, the file is kept until only one remains. A compute snapshot frees its"
+            + " clusters inside the image, and punches holes if the storage supports it. A"
+            + " storage snapshot that 'varve snapshot undelete' can recover keeps its space.")
 final class SnapshotDelete extends Action {
   @Parameters(
       arity = "1..*",

@@ -30,33 +30,43 @@ import picocli.CommandLine.Parameters;
     name = "files",
     description = {
       "Lists or copies a guest's files from a snapshot or a backup.",
-      "PATH is the path in the guest. Varve finds the root file system, and follows its /etc/fstab"
-          + " to other volumes and to the VM's other disks. On a data disk, and with --partition or"
-          + " --volume, PATH starts at the top of one file system.",
-      "",
-      "Reads ext2, ext3, ext4, XFS, Btrfs and FAT, also on LVM, and NTFS. Journals are replayed on"
-          + " a scratch overlay; the snapshot is never modified. The NTFS journal is not replayed,"
-          + " and a warning reports pending changes in it.",
-      "",
-      "ext needs e2fsprogs and nbdfuse. NTFS needs ntfs-3g, nbdfuse and root. The others and LVM"
-          + " need guestfish, which boots a small VM. If KVM does not work on this host, set"
-          + " LIBGUESTFS_BACKEND_SETTINGS=force_tcg.",
-      "",
-      "For NTFS, PATH is case-sensitive and has no drive letter: /Users/Ann. Junctions count as"
-          + " links. Owners, ACLs and alternate streams of NTFS are not copied.",
-      "",
-      "A listing marks directories with /, links with @, FIFOs with |, sockets with = and devices"
-          + " with #. Links are copied as links; a link within PATH is resolved in the guest. A"
-          + " directory copy skips FIFOs, sockets and devices, and names them.",
-      "",
-      "For other file systems, attach the snapshot and open its NBD address with a program such as"
-          + " guestfish.",
+      "The snapshot is never modified.",
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  varve snapshot files shop@lunch",
       "  varve snapshot files shop@lunch /etc/hosts --to hosts.old",
     })
+@OptionGroup(
+    title = "Common options",
+    options = {"--to", "--stdout"})
+@OptionGroup(
+    title = "Select a file system",
+    options = {"--partition", "--volume"},
+    text =
+        "By default, Varve finds the root file system, and follows its /etc/fstab to"
+            + " other volumes and to the VM's other disks. On a data disk, and with these"
+            + " options, PATH starts at the top of one file system.")
+@OptionGroup(
+    title = "File systems",
+    text =
+        "ext2, ext3 and ext4 need e2fsprogs and nbdfuse. XFS, Btrfs, FAT and LVM need"
+            + " guestfish, which boots a small VM; if KVM does not work on this host, set"
+            + " LIBGUESTFS_BACKEND_SETTINGS=force_tcg. Journals are replayed on a scratch"
+            + " overlay. For other file systems, attach the snapshot and open its NBD address"
+            + " with a program such as guestfish.")
+@OptionGroup(
+    title = "NTFS",
+    text =
+        "It needs ntfs-3g, nbdfuse and root. PATH is case-sensitive and has no drive"
+            + " letter: /Users/Ann. Junctions count as links. Owners, ACLs and alternate streams"
+            + " are not copied. The journal is not replayed, and a warning reports pending"
+            + " changes in it.")
+@OptionGroup(
+    title = "Special files",
+    text =
+        "A listing marks directories with /, links with @, FIFOs with |, sockets with ="
+            + " and devices with #. Links are copied as links; a link within PATH is resolved in"
+            + " the guest. A directory copy skips FIFOs, sockets and devices, and names them.")
 final class SnapshotFiles extends Action {
   @Parameters(
       index = "0",

@@ -36,38 +36,46 @@ import picocli.CommandLine.Parameters;
     name = "clone",
     description = {
       "Creates a VM from a snapshot of another VM.",
-      "The clone gets fast clones of the disks (full clones with --full) and a copy of",
-      "the UEFI variables. Without @SNAP, Varve takes a snapshot first; if the VM is",
-      "running, the clone boots as after a power failure.",
-      "",
-      "If the original is a libvirt domain whose disks are in no pool, Varve offers to",
-      "adopt it; scripts give --adopt. If its disks are mirrored to a backup pool, the",
-      "clone would run from that drive too, and Varve warns; use --full --pool POOL.",
-      "",
-      "A libvirt clone is defined in libvirt and added to Varve. It gets its own UUID,",
-      "MAC addresses, VM generation ID, TPM, ports, sockets and log files. Devices that",
-      "cannot be shared, such as host devices and writable disks outside pools, are",
-      "dropped. The output lists these changes. For plain QEMU, it lists the options to",
-      "start the clone with.",
-      "",
-      "By default the guest is an exact copy, with the same host name, machine ID and",
-      "SSH host keys. With --cloud-init, --ssh-key or --network-config, each clone gets",
-      "a seed disk NEW-seed, from which cloud-init creates a new identity. --sysprep",
-      "does the same for a Linux guest without cloud-init, and needs virt-sysprep. Use",
-      "it for a template that has booted: it unties the network from the old MAC",
-      "address, and with --cloud-init makes cloud-init read the new seed.",
+      "By default the clone stores only its own changes. Without @SNAP, Varve takes a"
+          + " snapshot first; if the VM is running, the clone boots as after a power failure.",
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm clone shop@clean test",
+      "  varve vm clone shop@clean desk --count 20     # desk-001 to desk-020",
+      "  varve vm clone debian@v1 lab --sysprep --ssh-key id_ed25519.pub --start",
       "  varve vm clone shop test --full --pool ssd",
       "  varve vm clone shop test --instant --start",
-      "  varve vm clone shop@clean desk --count 20     # desk-001 to desk-020",
       "  varve vm clone shop@clean desk --count 5 --continue     # desk-021 to desk-025",
       "  varve vm clone app,db@release-7 test     # test-app and test-db",
       "  varve vm clone debian@v1 web --count 20 --cloud-init user-data.yaml --start",
-      "  varve vm clone debian@v1 lab --sysprep --ssh-key id_ed25519.pub --start",
     })
+@OptionGroup(
+    title = "Common options",
+    options = {"--count", "--continue", "--start", "--adopt"})
+@OptionGroup(
+    title = "Give each guest its own identity",
+    options = {"--ssh-key", "--cloud-init", "--network-config", "--first-address", "--sysprep"},
+    text =
+        "By default the guest is an exact copy, with the same host name, machine ID and"
+            + " SSH host keys. With --cloud-init, --ssh-key or --network-config, each clone gets"
+            + " a seed disk NEW-seed, from which cloud-init creates a new identity. --sysprep"
+            + " does the same for a Linux guest without cloud-init. Use it for a template that"
+            + " has booted: it unties the network from the old MAC address, and with"
+            + " --cloud-init makes cloud-init read the new seed.")
+@OptionGroup(
+    title = "Independent clones",
+    options = {"--full", "--instant", "--pool"},
+    text =
+        "If the original's disks are mirrored to a backup pool, a fast clone would run"
+            + " from that drive too, and Varve warns; use --full --pool POOL.")
+@OptionGroup(
+    title = "The clone's definition",
+    text =
+        "A libvirt clone is defined in libvirt and added to Varve. It gets a copy of the"
+            + " UEFI variables, and its own UUID, MAC addresses, VM generation ID, TPM, ports,"
+            + " sockets and log files. Devices that cannot be shared, such as host devices and"
+            + " writable disks outside pools, are dropped. The output lists these changes. For"
+            + " plain QEMU, it lists the options to start the clone with.")
 final class VmClone extends Action {
   private static final int MAX_FILE = 1 << 20;
 

@@ -38,51 +38,68 @@ import picocli.CommandLine.Parameters;
     name = "protect",
     description = {
       "Sets up snapshots, backups, replicas and boot tests.",
-      "It checks everything and shows its plan. Then it moves the disks of a libvirt domain into a"
-          + " pool, schedules snapshots and the pool's scrub (a checksum verification), enables the"
-          + " timer that runs them ('varve upkeep'), and takes and sends the first snapshot. The VM"
-          + " keeps running.",
-      "",
-      "If libvirt cannot start the VM with as many snapshots as --keep needs, the VM keeps the"
-          + " newest that fit, and its destinations keep the others.",
-      "",
-      "For nightly backups, use --all --direct with a repository. The disks and the definition stay"
-          + " as they are, each night reads only the changes, and the host needs no space for a"
-          + " copy. --quiesce then applies to the guests that have an agent. A VM with mirrors"
-          + " changes over, and is asked before they are freed.",
-      "",
-      "With --leave-disks, the disks also stay as they are. Each snapshot reads the"
-          + " disks, and stores their changes in mirrors in the pool. Such a VM can be cloned and"
-          + " restored; a revert needs --to-original."
-          + " --all protects every domain without moving a disk, and"
-          + " upkeep adds new ones. A VM inherits each setting that you do not give it.",
-      "",
-      "Repeat the command to change a setting, or to retry a step that failed. Settings that are"
-          + " left out stay as they are, and --unset removes one. --show prints them, and"
-          + " 'varve status' shows whether the protection works.",
-      "",
-      "A retention counts snapshots, and is not a period: 1y keeps one, and 12mo one for each of"
-          + " twelve months. The plan counts what a new retention deletes, and a terminal asks"
-          + " first.",
-      "",
-      "A list such as app,db gives these VMs the same settings, and takes their scheduled snapshots"
-          + " at one instant. A VM stays in that group until --off, or until it is in another"
-          + " list.",
+      "It shows its plan, takes the first snapshot or backup, and enables the timer."
+          + " The VM keeps running.",
     },
-    footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm protect --all --direct --keep 7d --at 02:00 --quiesce --to repo::usb",
       "  varve vm protect shop --keep 7d",
+      "  varve vm protect shop --show",
       "  varve vm protect shop --keep 24h,7d --to varve@nas:vault --test-boot 1w",
       "  varve vm protect shop --keep 24h --to varve@nas:vault --dest-keep 24h,30d",
       "  varve vm protect shop --keep 7d --to repo::usb-a --to repo::usb-b --away 14d",
       "  varve vm protect shop --keep 7d --leave-disks --at 02:00",
       "  varve vm protect app,db --keep 24h,7d --quiesce",
       "  varve vm protect --all --except 'test-*' --keep 7d",
-      "  varve vm protect shop --show",
       "  varve vm protect shop --keep 24h --unset at",
       "  varve vm protect shop --off",
     })
+@OptionGroup(
+    title = "Common options",
+    options = {"--all", "--direct", "--keep", "--at", "--to"})
+@OptionGroup(
+    title = "Show, change or end it",
+    options = {"--show", "--dry-run", "--unset", "--off"},
+    text =
+        "Repeat the command to change a setting, or to retry a step that failed. Settings"
+            + " that are left out stay as they are. 'varve status' shows whether the protection"
+            + " works.")
+@OptionGroup(
+    title = "Consistency",
+    options = {"--quiesce"},
+    text =
+        "With --direct, it applies to the guests that have an agent. A list such as"
+            + " app,db gives these VMs the same settings, and takes their scheduled snapshots at"
+            + " one instant. A VM stays in that group until --off, or until it is in another"
+            + " list.")
+@OptionGroup(
+    title = "Retention and destinations",
+    options = {"--dest-keep", "--away"},
+    text =
+        "A retention counts snapshots, and is not a period: 1y keeps one, and 12mo one"
+            + " for each of twelve months. The plan counts what a new retention deletes, and a"
+            + " terminal asks first. If libvirt cannot start the VM with as many snapshots as"
+            + " --keep needs, the VM keeps the newest that fit, and its destinations keep the"
+            + " others.")
+@OptionGroup(
+    title = "Which VMs and disks",
+    options = {"--except", "--exclude", "--forget-disk", "--libvirt"},
+    text =
+        "--all moves no disk, and upkeep adds new domains. A VM inherits each setting"
+            + " that you do not give it.")
+@OptionGroup(
+    title = "Where the disks are stored",
+    options = {"--pool", "--leave-disks", "--bitmaps", "--plain-mirror", "--take-in"},
+    text =
+        "By default, the disks of a named VM move into a pool, which gets a scrub (a"
+            + " checksum verification). With --direct, each backup reads only the changes, and"
+            + " the host needs no space for a copy; a VM with mirrors changes over, and is asked"
+            + " before they are freed. With --leave-disks, each snapshot reads the disks, and"
+            + " stores their changes in mirrors in the pool. With either, a revert needs"
+            + " --to-original.")
+@OptionGroup(
+    title = "Boot tests",
+    options = {"--test-boot", "--pattern"})
 final class VmProtect extends Action {
   @Parameters(
       paramLabel = "VM[,VM...]",
@@ -102,8 +119,8 @@ final class VmProtect extends Action {
       names = "--to",
       paramLabel = "DEST",
       description =
-          "replicate to POOL or HOST:POOL, or back up to repo::NAME; repeatable; replaces the"
-              + " current destinations, and none removes them")
+          "repo::NAME to back up, POOL or HOST:POOL to replicate, or none; repeatable; replaces the"
+              + " current destinations")
   List<String> to = new ArrayList<>();
 
   @Option(
@@ -160,7 +177,7 @@ final class VmProtect extends Action {
   @Option(
       names = "--at",
       paramLabel = "HH:MM",
-      description = "the local time of daily or rarer snapshots (default: 00:00)")
+      description = "local time of daily or rarer snapshots (default: 00:00)")
   @Nullable String at;
 
   @Option(

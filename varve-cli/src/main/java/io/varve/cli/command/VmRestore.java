@@ -37,60 +37,76 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "restore",
     description = {
-      "Restores a VM from its replica or its backup.",
-      "Copies the disks with all snapshots into a pool, restores the UEFI variables and the TPM"
-          + " state, defines the libvirt domain and registers it. SOURCE is POOL/VM,"
-          + " USER@HOST:POOL/VM or ssh://HOST:PORT/POOL/VM; the ssh key must be allowed to run"
-          + " 'varve copy serve'. An interrupted restore continues where it stopped.",
-      "",
-      "A backup is repo::NAME/VM. Only that backup is restored, without other snapshots.",
-      "",
-      "With --all, SOURCE is a repository or a pool of replicas. The command compares each VM with"
-          + " this host, shows one plan, and adds what is missing: disks, domains, networks and"
-          + " protection. Intact disks keep their data, unless --before selects an earlier state"
-          + " and --replace or --to-original allows overwriting them. It stops no VM, and continues"
-          + " past one that fails. --start starts those that were running. Repeat it to do what is"
-          + " left.",
-      "",
-      "--all --drill rehearses that. It restores temporary copies into --pool, boots them on an"
-          + " isolated network in batches that fit the memory, reports on each, and deletes them."
-          + " It only reads SOURCE. A guest has booted when its agent starts, or its serial console"
-          + " prints --pattern or the pattern of its own boot test.",
-      "",
-      "--replace restores over a registered VM that is off, such as one that has lost its files. It"
-          + " keeps its identity, definition and protection, and what is readable stays as a"
-          + " snapshot.",
-      "",
-      "--to-original puts a VM whose disks were left in place back on its own images, with the same"
-          + " paths, formats and owners. Lost images are created, and those that exist are saved"
-          + " first: with direct backups as a backup, otherwise as a held snapshot. A direct backup"
-          + " is streamed, and needs no space in a pool. For a VM with mirrors, SOURCE may be their"
-          + " pool. On a new host, --pool names the pool for its records or mirrors.",
-      "",
-      "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
-          + " security labels are withheld from the definition, and shown. A terminal asks whether"
-          + " to keep them; --yes does not. 'varve vm define' adds them later.",
-      "",
-      "The host is checked before anything is copied. A machine type, CPU model, emulator or"
-          + " firmware that it lacks is replaced by an equivalent, and listed. A missing network is"
-          + " a warning, and is refused with --start and --live; --network selects another one.",
-      "",
-      "With --live the VM starts at once. It reads from the replica through this command until"
-          + " the copy is complete, and then switches to the pool's files. If the command is"
-          + " interrupted, the guest pauses and loses nothing; varve serve or --resume continues.",
+      "Restores a VM from its backup or its replica.",
+      "It copies the disks, the UEFI variables and the TPM state, and defines the"
+          + " libvirt domain.",
     },
-    footerHeading = "%nExamples:%n",
     footer = {
-      "  varve vm restore varve@nas:vault/shop --pool main --live",
-      "  varve vm restore usb/shop@monday --pool main --as shop-monday",
-      "  varve vm restore nas:vault/shop --pool main --pool-dir /srv/varve",
-      "  varve vm restore repo::offsite/shop --replace --start",
-      "  varve vm restore repo::offsite --all --pool main --start --take-over",
-      "  varve vm restore repo::offsite --all --pool main --before 3d --replace",
-      "  varve vm restore usb/shop --to-original",
-      "  varve vm restore repo::offsite --all --drill --pool main",
+      "  varve vm restore repo::usb/shop --pool main --as shop-restored",
+      "  varve vm restore repo::usb/shop --to-original",
+      "  varve vm restore repo::usb --all --pool main --to-original --start --take-over",
+      "  varve vm restore repo::usb/shop@monday --replace --start",
+      "  varve vm restore varve@nas:vault/shop --pool main --pool-dir /srv/varve --live",
+      "  varve vm restore repo::usb --all --pool main --before 3d --replace",
+      "  varve vm restore repo::usb --all --drill --pool main",
       "  varve vm restore --resume shop",
     })
+@OptionGroup(
+    title = "Common options",
+    options = {"--pool", "--as", "--to-original", "--replace", "--all", "--start", "--dry-run"})
+@OptionGroup(
+    title = "Sources",
+    options = {"--as-of"},
+    text =
+        "A backup is repo::NAME/VM, and restores one snapshot. A replica is POOL/VM,"
+            + " USER@HOST:POOL/VM or ssh://HOST:PORT/POOL/VM, and restores all of them. The ssh"
+            + " key must be allowed to run 'varve copy serve'.")
+@OptionGroup(
+    title = "Restore over an existing VM",
+    options = {"--failback"},
+    text =
+        "The VM must be off. --to-original is for disks that were left in place. It keeps"
+            + " their paths, formats and owners, creates lost images, and first saves those that"
+            + " exist as @before-restore. On a new host, --pool names the pool for the VM's"
+            + " records or mirrors. --replace is for disks in a pool. The VM keeps its identity,"
+            + " definition and protection, and what is readable stays as a snapshot.")
+@OptionGroup(
+    title = "Restore a host, with --all",
+    options = {"--take-over", "--before", "--except", "--from-host", "--attach", "--accept"},
+    text =
+        "SOURCE is a repository or a pool of replicas. The command compares each VM with"
+            + " this host, shows one plan, and adds what is missing: disks, domains, networks"
+            + " and protection. Intact disks keep their data, unless --before selects an earlier"
+            + " state and --replace or --to-original allows overwriting them. It stops no VM,"
+            + " and continues past one that fails. --start starts those that were running."
+            + " Repeat it to do what is left.")
+@OptionGroup(
+    title = "Rehearse that, with --all --drill",
+    options = {"--drill", "--memory", "--pattern", "--timeout"},
+    text =
+        "A drill restores temporary copies into --pool, boots them in batches, reports on"
+            + " each, and deletes them. It only reads SOURCE. A guest has booted when its agent"
+            + " starts, or its serial console prints --pattern or the pattern of its own boot"
+            + " test.")
+@OptionGroup(
+    title = "Adapt the VM to this host",
+    options = {"--network", "--trust-definition", "--disks-only", "--pool-dir", "--libvirt"},
+    text =
+        "Host paths, host devices, the emulator, QEMU arguments and security labels are"
+            + " withheld from the definition, and shown. A terminal asks whether to keep them;"
+            + " --yes does not. 'varve vm define' adds them later. A machine type, CPU model,"
+            + " emulator or firmware that this host lacks is replaced by an equivalent, and"
+            + " listed. A missing network is a warning, and is refused with --start and --live.")
+@OptionGroup(
+    title = "Start before the copy is complete",
+    options = {"--live"},
+    text =
+        "The VM reads from SOURCE through this command, and then switches to the pool's"
+            + " files. If the command is interrupted, the guest pauses and loses nothing; 'varve"
+            + " serve' or --resume continues.")
+@OptionGroup(
+    title = "Damage and interruptions",
+    options = {"--exclude", "--allow-damage", "--list", "--resume", "--abort"})
 final class VmRestore extends Action {
   @Parameters(
       arity = "0..1",

@@ -64,28 +64,9 @@ final class VmSnapshots {
       aliases = "snap",
       description = {
         "Takes an atomic snapshot of all disks of a VM.",
-        "By default it is crash-consistent: it contains what the guest had flushed. With --quiesce,"
-            + " the guest agent flushes and freezes the file systems first. With --memory, the"
-            + " guest can be resumed later (see 'varve vm resume'); the memory takes space in the"
-            + " pool, and the guest is paused for less than a second.",
-        "",
-        "If the VM is a libvirt domain whose disks are in no pool, Varve offers to adopt it, and"
-            + " shows what moves and how to undo that. Scripts give --adopt.",
-        "",
-        "The pool decides the kind. On external storage, and with two hosts and no witness, it is a"
-            + " compute snapshot, which is stored inside the images. libvirt takes that of a"
-            + " running VM only with --memory, and the guest is paused until all memory is"
-            + " written.",
-        "",
-        "Each snapshot includes the UEFI variables, the TPM state and the VM's definition. Disks"
-            + " outside pools are left out and listed in the output. Each disk has the snapshot as"
-            + " DISK@NAME.",
-        "",
-        "A list such as app,db takes all these VMs at one instant, or none. Their guests are paused"
-            + " together, and with --quiesce all are frozen first. They must be on one host, with"
-            + " their disks in pools that take storage snapshots.",
+        "It includes the UEFI variables, the TPM state and the VM's definition. By"
+            + " default it is crash-consistent: it contains what the guest had flushed.",
       },
-      footerHeading = "%nExamples:%n",
       footer = {
         "  varve vm snapshot shop",
         "  varve vm snapshot shop@before-upgrade",
@@ -94,6 +75,35 @@ final class VmSnapshots {
         "  varve vm snapshot shop@lunch --memory",
         "  varve vm snapshot app,db@release-7",
       })
+  @OptionGroup(
+      title = "Common options",
+      options = {"--quiesce", "--memory", "--description", "--expires", "--adopt"})
+  @OptionGroup(
+      title = "Consistency",
+      options = {"--freeze-timeout"},
+      text =
+          "With --memory, the guest can be resumed later (see 'varve vm resume'). The"
+              + " memory takes space in the pool, and the guest is paused for less than a second.")
+  @OptionGroup(
+      title = "What is included",
+      options = {"--force"},
+      text =
+          "Each disk has the snapshot as DISK@NAME. Disks outside pools are left out and"
+              + " listed in the output. If the VM is a libvirt domain whose disks are in no pool,"
+              + " Varve offers to adopt it, and shows what moves and how to undo that.")
+  @OptionGroup(
+      title = "The kind of snapshot",
+      options = {"--kind"},
+      text =
+          "On external storage, and with two hosts and no witness, it is a compute"
+              + " snapshot, which is stored inside the images. libvirt takes that of a running VM"
+              + " only with --memory, and the guest is paused until all memory is written.")
+  @OptionGroup(
+      title = "Several VMs",
+      text =
+          "A list such as app,db takes all these VMs at one instant, or none. Their guests"
+              + " are paused together, and with --quiesce all are frozen first. They must be on"
+              + " one host, with their disks in pools that take storage snapshots.")
   static final class Take extends Action {
     private static final DateTimeFormatter DEFAULT_NAME =
         DateTimeFormatter.ofPattern("'manual-'yyyyMMdd-HHmmss");
@@ -229,28 +239,9 @@ final class VmSnapshots {
       aliases = "rollback",
       description = {
         "Reverts the disks of a VM to a snapshot.",
-        "Changes since the last snapshot are lost, unless --keep-as saves them. Disks that are not"
-            + " part of the snapshot stay unchanged and are listed. A running VM needs --restart,"
-            + " which resets the guest, or --resume, which restores its memory; a VM with a managed"
-            + " save is refused. A revert to a compute snapshot resumes a running guest from the"
-            + " snapshot's memory, if it has any.",
-        "",
-        "A snapshot that only a replica or a backup has is fetched first, while the VM keeps"
-            + " running. 'varve vm show' lists those too.",
-        "",
-        "A VM whose disks were left in place needs --to-original, and must be off. That saves its"
-            + " images as a held snapshot or a backup, writes the blocks that differ, creates lost"
-            + " images, and restores the definition. If it is interrupted, repeat it.",
-        "",
-        "The UEFI variables and the TPM state are reverted with the disks, and a VM generation ID"
-            + " is renewed. --resume checks the definition before it stops the guest, and then sets"
-            + " the guest's clock through its agent.",
-        "",
-        "With a list such as app,db, all VMs are checked first, and no guest runs until all are"
-            + " reverted. If it is interrupted, the guests stay paused or off, and 'varve status'"
-            + " fails until you repeat it.",
+        "Changes since the last snapshot are lost, unless --keep-as saves them. A running"
+            + " VM needs --restart or --resume.",
       },
-      footerHeading = "%nExamples:%n",
       footer = {
         "  varve vm revert shop@before-upgrade --dry-run",
         "  varve vm revert shop@before-upgrade --keep-as broken",
@@ -258,6 +249,42 @@ final class VmSnapshots {
         "  varve vm revert app,db@release-7 --restart",
         "  varve vm revert shop@monday --to-original",
       })
+  @OptionGroup(
+      title = "Common options",
+      options = {"--restart", "--keep-as", "--dry-run"})
+  @OptionGroup(
+      title = "What is reverted",
+      options = {"--restore-definition", "--trust-definition", "--background"},
+      text =
+          "The UEFI variables and the TPM state are reverted with the disks, and a VM"
+              + " generation ID is renewed. Disks that are not part of the snapshot stay unchanged"
+              + " and are listed. A VM with a managed save is refused.")
+  @OptionGroup(
+      title = "Return to saved memory",
+      options = {"--resume"},
+      text =
+          "It checks the definition before it stops the guest, and then sets the guest's"
+              + " clock through its agent. A revert to a compute snapshot resumes a running guest"
+              + " from the snapshot's memory, if it has any.")
+  @OptionGroup(
+      title = "Older states",
+      options = {"--fetch-from"},
+      text =
+          "A snapshot that only a replica or a backup has is fetched first, while the VM"
+              + " keeps running. 'varve vm show' lists those too.")
+  @OptionGroup(
+      title = "Disks that were left in place",
+      options = {"--to-original", "--exclude", "--allow-damage"},
+      text =
+          "The VM must be off. Varve saves its images as a held snapshot or a backup,"
+              + " writes the blocks that differ, creates lost images, and restores the definition."
+              + " If it is interrupted, repeat it.")
+  @OptionGroup(
+      title = "Several VMs",
+      text =
+          "With a list such as app,db, all VMs are checked first, and no guest runs until"
+              + " all are reverted. If it is interrupted, the guests stay paused or off, and"
+              + " 'varve status' fails until you repeat it.")
   static final class Revert extends Action {
     @Parameters(index = "0", paramLabel = "VM[,VM...]@NAME")
     String snapshot = "";

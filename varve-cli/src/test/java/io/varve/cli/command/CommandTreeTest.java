@@ -12,16 +12,23 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.CommandSpec;
 
 /// What needs no engine: help, mistakes, completion.
 class CommandTreeTest {
+  private static final int SCREEN = 24;
+
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
   private final ByteArrayOutputStream err = new ByteArrayOutputStream();
 
@@ -253,5 +260,43 @@ class CommandTreeTest {
             "completion");
     assertThat(code).isEqualTo(ExitCode.ERROR);
     assertThat(err()).contains("No space left on device").doesNotContain("\tat ");
+  }
+
+  private static Stream<CommandLine> leaves(CommandLine command) {
+    return command.getSubcommands().isEmpty()
+        ? Stream.of(command)
+        : command.getSubcommands().values().stream().distinct().flatMap(CommandTreeTest::leaves);
+  }
+
+  static Stream<Named<CommandLine>> longHelp() {
+    OutputStream nowhere = OutputStream.nullOutputStream();
+    Terminal terminal =
+        new Terminal(InputStream.nullInputStream(), nowhere, nowhere, Terminal.Tty.NONE, Map.of());
+    return leaves(CommandTree.whole(new Root(terminal)))
+        .filter(each ->
+            each.getUsageMessage().lines().count() > 2 * SCREEN
+                || !HelpSection.of(each.getCommandSpec()).isEmpty())
+        .map(each -> Named.of(each.getCommandSpec().qualifiedName(), each));
+  }
+
+  @ParameterizedTest
+  @MethodSource("longHelp")
+  void longHelpListsEachOptionUnderOneTask(CommandLine command) {
+    CommandSpec spec = command.getCommandSpec();
+    assertThat(HelpSection.of(spec).stream().flatMap(section -> section.options().stream()))
+        .containsExactlyInAnyOrderElementsOf(
+            spec.options().stream().filter(each -> !each.hidden() && !each.inherited()).toList());
+    assertThat(command.getUsageMessage().lines())
+        .containsSubsequence(
+            Arrays.stream(spec.usageMessage().footer()).map(String::formatted).toList());
+  }
+
+  @ParameterizedTest
+  @MethodSource("longHelp")
+  void longHelpHasAnExampleAndTheCommonOptionsOnItsFirstScreen(CommandLine command) {
+    // A screen also shows the prompt, which replaces the empty line after the last option.
+    String screen = String.join("\n", command.getUsageMessage().lines().limit(SCREEN).toList());
+    assertThat(screen + "\n")
+        .containsPattern("\nExamples:\n(  varve .*\n)+\nCommon options:\n(  .*\n)+\n");
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.manual;
 
+import io.varve.cli.command.HelpSection;
 import io.varve.cli.command.WholeTree;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -71,7 +72,14 @@ final class CommandPages {
     if (spec.aliases().length > 0) {
       page.block("Aliases: " + Markdown.codes(List.of(spec.aliases())));
     }
-    page.block(options(spec)).block(index(spec)).block(verbatim(spec.usageMessage().footer()));
+    List<HelpSection> sections = HelpSection.of(spec);
+    page.block(sections.isEmpty() ? options(spec) : arguments(spec, List.of()));
+    page.block(index(spec)).block(verbatim(spec.usageMessage().footer()));
+    for (HelpSection section : sections) {
+      page.block("**" + Markdown.escape(section.title()) + "**");
+      page.block(Markdown.table(rows(section.options()), "Option", "Meaning"));
+      page.block(prose(section.text()));
+    }
     List<String> operations = ApiPages.linksFor(spec.userObject().getClass(), "../api/");
     if (!operations.isEmpty()) {
       page.block("API and JSON: " + String.join(", ", operations));
@@ -82,23 +90,34 @@ final class CommandPages {
   }
 
   private static String options(CommandSpec spec) {
+    // The order of reflection may differ between compilers.
+    return arguments(
+        spec,
+        spec.options().stream()
+            .filter(each -> !each.hidden() && !each.inherited())
+            .sorted(Comparator.comparing(OptionSpec::longestName))
+            .toList());
+  }
+
+  private static String arguments(CommandSpec spec, List<OptionSpec> options) {
     List<String> rows = new ArrayList<>();
     for (PositionalParamSpec each : spec.positionalParameters()) {
       if (!each.hidden() && each.description().length > 0) {
         rows.add(Markdown.row(Markdown.code(each.paramLabel()), prose(each.description())));
       }
     }
-    // The order of reflection may differ between compilers.
-    for (OptionSpec each :
-        spec.options().stream().sorted(Comparator.comparing(OptionSpec::longestName)).toList()) {
-      if (!each.hidden() && !each.inherited()) {
-        String names = String.join(", ", each.names());
-        String shown = each.negatable() ? names.replaceFirst("--(no-)?", "--[no-]") : names;
-        String value = each.arity().max() > 0 ? " " + each.paramLabel() : "";
-        rows.add(Markdown.row(Markdown.code(shown + value), prose(each.description())));
-      }
-    }
+    rows.addAll(rows(options));
     return Markdown.table(rows, "Argument", "Meaning");
+  }
+
+  private static List<String> rows(List<OptionSpec> options) {
+    List<String> rows = new ArrayList<>();
+    for (OptionSpec each : options) {
+      String value = each.arity().max() > 0 ? " " + each.paramLabel() : "";
+      rows.add(
+          Markdown.row(Markdown.code(HelpSection.names(each) + value), prose(each.description())));
+    }
+    return rows;
   }
 
   private static String verbatim(String... lines) {
