@@ -2,6 +2,7 @@
 package io.varve.ops.health;
 
 import io.varve.api.Permission;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationOperations;
 import io.varve.api.recovery.VerificationSchedule;
@@ -10,16 +11,21 @@ import io.varve.api.scrub.ScrubOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.backup.Repositories;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.CopyView;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.OperationContext;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -41,7 +47,7 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
   /// Upkeep runs one boot test or scrub after another.
   private static final Duration LONG_WORK_DELAY = Duration.ofDays(1);
 
-  void snapshots() {
+  void snapshots() throws IOException {
     // A schedule was added recently, and upkeep has not run since.
     boolean waiting =
         UpkeepRecord.read(context)
@@ -61,6 +67,8 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
         if (isFull(view)) {
           full.computeIfAbsent(poolOf(subject), _ -> new ArrayList<>()).add(finding);
         }
+      } else if (lacksRepository(view)) {
+        withoutRepository(subject);
       } else if (overdue != null) {
         found
             .add(FindingCode.SNAPSHOT_OVERDUE, subject, overdue, FixCommand.upkeep().to("Take it"))
@@ -80,6 +88,48 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
             .replacing(all);
       }
     });
+  }
+
+  /// True if the VM is backed up directly, and has nowhere to go. [RestoreChecks] reports a VM
+  /// whose restore is the cause.
+  private boolean lacksRepository(ScheduleView view) {
+    ScheduleSubject subject = view.schedule().subject();
+    String vm = subject.name();
+    return subject.kind() == ScheduleSubject.Kind.VM
+        && !view.schedule().keep().isNone()
+        && inventory.disksOf(vm).stream()
+            .flatMap(disk -> inventory.replicasOf(disk).stream())
+            .noneMatch(CopyView::following)
+        && context.internals().mirrors().settings(vm).filter(Mirrors.Settings::direct).isPresent()
+        && context.internals().vmDirectory().destinations(vm).isEmpty()
+        && inventory.differences().stream()
+            .noneMatch(each -> vm.equals(each.vm()) && each.stopsProtection());
+  }
+
+  private void withoutRepository(ScheduleSubject vm) throws IOException {
+    Repositories home = RepositoryAccess.of(context);
+    List<String> repositories = new ArrayList<>();
+    for (String name : context.caller().isLimitedToPools() ? List.<String>of() : home.names()) {
+      if (home.get(name).settings().asOf() == null) {
+        repositories.add(name);
+      }
+    }
+    Fix first =
+        repositories.isEmpty()
+            ? FixCommand.manual("Add one with 'varve repo add', and check the status again.")
+            : FixCommand.of(ProtectionOperations.PROTECT, "vm protect")
+                .operand("vm", vm.name())
+                .list("to", List.of(Destination.repository(repositories.getFirst()).toString()))
+                .to("Give it one");
+    found
+        .add(
+            FindingCode.SCHEDULE_BLOCKED,
+            vm,
+            "it is backed up directly, and has no repository",
+            first)
+        .asConsequence()
+        .covering(Step.SNAPSHOT)
+        .or(VmChecks.unprotect(vm.name()));
   }
 
   private String poolOf(ScheduleSubject subject) {

@@ -592,7 +592,7 @@ final class VmChecks {
     return FixCommand.of(ProtectionOperations.PROTECT, "vm protect").operand("vm", vm);
   }
 
-  private static Fix unprotect(String vm) {
+  static Fix unprotect(String vm) {
     return FixCommand.of(ProtectionOperations.UNPROTECT, "vm protect")
         .operand("vm", vm)
         .word("--off")

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.Restic;
@@ -114,6 +115,24 @@ class DirectBackupIT {
     assertThat(status.out()).contains("lost").doesNotContain("--leave-disks");
     cli.ok((rule + " --except lost").split(" "));
     cli.ok("status");
+  }
+
+  @Test
+  void aVmWhoseLastRepositoryIsForgottenFailsTheStatusAtOnce() throws IOException {
+    bed.startWithData("web", "web.raw", 1);
+    bed.protect("web", "");
+    vms.ok("replica forget vm:web repo::usb");
+
+    assertThat(vms.fails("status")).contains("has no repository");
+    bed.host.passHours(24);
+    vms.fails("upkeep");
+    assertThat(vms.problems())
+        .extracting(AttentionItem::code)
+        .containsExactly(FindingCode.SCHEDULE_BLOCKED);
+
+    bed.host.follow(vms.problems().getFirst().fix());
+    assertThat(vms.problems()).isEmpty();
+    bed.assertNewestIsCurrent("usb", "web");
   }
 
   @Test
