@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, type Page } from "@playwright/test";
@@ -51,14 +51,17 @@ test("the manual can be searched without a server", async ({ context }) => {
 
 const PHRASES: [phrase: string, page: string][] = [
   ["nightly backup", "guide/nightly"],
-  ["undo upgrade", "index"],
+  ["daily backup", "guide/nightly"],
+  ["verify backup", "guide/verify"],
+  ["application consistent", "guide/consistency"],
+  ["undo upgrade", "guide/snapshots"],
   ["rollback", "guide/snapshots"],
   ["linked clone", "guide/clones"],
   ["golden image", "guide/clones"],
   ["backup all VMs", "guide/nightly"],
   ["offsite backup", "guide/backups"],
   ["USB drive", "guide/drives"],
-  ["retention policy", "guide/schedules"],
+  ["retention policy", "guide/retention"],
   ["snapshot vs backup", "concepts"],
   ["email", "guide/hooks"],
   ["ransomware", "ransomware"],
@@ -66,7 +69,7 @@ const PHRASES: [phrase: string, page: string][] = [
   ["restore a file", "guide/files"],
   ["restore VM", "guide/restore"],
   ["lost host", "guide/disaster-recovery"],
-  ["test restore", "guide/drill"],
+  ["test restore", "guide/verify"],
   ["disk full", "guide/space"],
   ["high availability", "guide/cluster"],
   ["uninstall", "guide/install"],
@@ -86,10 +89,4 @@ test("an administrator's phrase finds its page in the first three results", asyn
       .evaluateAll((links) => links.map((link) => link.getAttribute("href")?.split("?")[0]));
     expect.soft(found.slice(0, 3), phrase).toContain(`${expected}.html`);
   }
-});
-
-test("the front page has the README's commands, which GuideIT runs", () => {
-  const commands = (file: string) => readFileSync(file, "utf8").match(/^(varve |\(umask ).*/gm);
-  expect(commands("../docs/README.md")).not.toBeNull();
-  expect(commands("../docs/README.md")).toEqual(commands("../README.md"));
 });

@@ -76,11 +76,13 @@ virsh define /dev/stdin <<DOMAIN
 </domain>
 DOMAIN
 virsh start shop
-page bring-in
 page snapshots
+page clones
+page bring-in
+page consistency
 count() { varve disk read "$1" 512 2 | od -An -tu2 | tr -d ' '; }
 [ "$(count shop@lunch)" != 0 ] || fail "the guest does not count"
-page clones
+page templates
 
 # Images as their makers hand them out.
 qemu-img convert -f raw -O qcow2 -c system.raw noble-server-cloudimg-amd64.img

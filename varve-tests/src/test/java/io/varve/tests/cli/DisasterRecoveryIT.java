@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
-/// Types the guide's page on restoring one VM, with a UEFI guest that writes all the time, a real
+/// Types the guide's page on live restores, with a UEFI guest that writes all the time, a real
 /// libvirt daemon and a real sshd. The packaged program runs as on the page.
 @EnabledIfSystemProperty(named = "varve.iterations", matches = "\\d+")
 @Tag("libvirt")
@@ -55,7 +55,7 @@ class DisasterRecoveryIT implements GuideIT.Host {
         sshOptions = send.clientForAnyName();
         readOptions = read.clientForAnyName();
         libvirt.console(SHOP).awaitProgress();
-        assertThat(GuideIT.run(this, Checkout.root().resolve("docs/guide/restore.md")))
+        assertThat(GuideIT.run(this, Checkout.root().resolve("docs/guide/live-restore.md")))
             .as(
                 "If the new output is right: dev/quick tests -Dvarve.iterations=1"
                     + " -Dvarve.guide=write DisasterRecoveryIT")

@@ -63,6 +63,8 @@ final class GuideHost implements GuideIT.Host, Closeable {
     Files.copy(image, root.resolve("tmp/debian.qcow2"));
     writeSsh();
     libvirt.define("shop", image);
+    // A restore would ask about the test's log file, which an ordinary VM does not have.
+    bash("virt-xml --connect \"$LIBVIRT_DEFAULT_URI\" shop --edit --serial pty,clearxml=yes").ok();
     handOverFiles();
     libvirt.virsh("start", "shop").ok();
   }
@@ -112,7 +114,8 @@ final class GuideHost implements GuideIT.Host, Closeable {
             .replace(root.toString(), "")
             .replace(libvirt.images().getParent().toString(), "/var/log/libvirt/qemu")
             // These depend on the machine that runs the test.
-            .replaceAll("(?m)^.* no systemd timer.*\n", "")
+            .replaceAll("(?m)^.* no systemd timer.*\n(.* from cron\n)?", "")
+            .replace(" (1 only to the same file system)", "")
             .replaceAll("(?m)^.* is on the same file system as .*\n", "")
             .replaceAll("(?m)^note: .* is nearly full.*\n  cure: .*\n", "")
             .replaceAll("(?m)^.* is nearly full.*\n", ""));
@@ -223,7 +226,8 @@ final class GuideHost implements GuideIT.Host, Closeable {
 
   /// Does what the guest of a VM would do.
   ///
-  /// @param action `write` or `lose` for a domain of libvirt, `poweroff` for a plain QEMU
+  /// @param action `write`, `lose` or `erase` (its image) for a domain of libvirt, `poweroff` for a
+  ///   plain QEMU
   @Override
   public void guest(String action, String vm) throws IOException {
     switch (action) {
@@ -239,6 +243,7 @@ final class GuideHost implements GuideIT.Host, Closeable {
         libvirt.virsh("destroy", vm);
         libvirt.virsh("undefine", vm).ok();
       }
+      case "erase" -> Files.delete(root.resolve("var/lib/libvirt/images/" + vm + ".qcow2"));
       case "mount" -> mount(vm);
       case "poweroff" -> powerOff(root.resolve("run/" + vm + ".pid"));
       default -> throw new AssertionError("no such action of a guest: " + action);

@@ -67,9 +67,14 @@ class GuideIT {
     assertWork("p", List.of(Checkout.root().resolve("docs/guide/protect.md")));
   }
 
+  /// The host is lost on the last page.
   @Test
-  void nightlyBackupsWorkAsShown() throws IOException {
-    assertWork("n", List.of(Checkout.root().resolve("docs/guide/nightly.md")));
+  void nightlyBackupsAndRestoresWorkAsShown() throws IOException {
+    assertWork(
+        "n",
+        Stream.of("nightly", "retention", "verify", "restore", "disaster-recovery")
+            .map(page -> Checkout.root().resolve("docs/guide/" + page + ".md"))
+            .toList());
   }
 
   @Test
@@ -101,10 +106,11 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first eleven have hosts of their own, a cluster needs several, and Cockpit a browser.
+    // Most of these have hosts of their own, a cluster needs several, and Cockpit a browser.
     Pattern elsewhere =
         Pattern.compile(
-            "/(protect|nightly|leave-disks|backups|drives|disaster-recovery|restore|drill|failback|replace|self-test|cockpit|cluster[\\w-]*)\\.md$");
+            "/(protect|nightly|leave-disks|backups|drives|retention|verify|restore|disaster-recovery"
+                + "|live-restore|failback|self-test|cockpit|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }

@@ -18,7 +18,6 @@ import io.varve.ops.dispatch.Dispatcher;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
-import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,7 +30,7 @@ import org.junit.jupiter.api.Test;
 
 /// `vm restore --replace` on a UEFI domain with two disks, as libvirt and QEMU see it.
 @Tag("libvirt")
-class ReplaceIT implements GuideIT.Host {
+class ReplaceIT {
   private LibvirtBed bed;
   private Cli varve;
 
@@ -79,7 +78,7 @@ class ReplaceIT implements GuideIT.Host {
           .containsOnly(2);
       assertThat(bed.settings("web")).isEqualTo(settings);
       loseFiles();
-      assertThat(GuideIT.run(this, Checkout.root().resolve("docs/guide/replace.md"))).isEmpty();
+      varve.ok("vm", "restore", "vault/web", "--replace", "--start", "--yes");
       assertRunsAndStop();
 
       assertThat(bed.settings("web")).isEqualTo(settings);
@@ -193,18 +192,6 @@ class ReplaceIT implements GuideIT.Host {
 
   private void undefine() throws IOException {
     bed.virsh("undefine", "web", "--keep-nvram", "--keep-tpm");
-  }
-
-  @Override
-  public GuideHost.Result run(String host, String printed) {
-    Cli.Result result = varve.run(printed.replace("varve ", "").split(" "));
-
-    return new GuideHost.Result(result.code(), result.err() + result.out());
-  }
-
-  @Override
-  public void guest(String action, String vm) {
-    throw new AssertionError("the page has no guest");
   }
 
   private void protect() throws IOException {

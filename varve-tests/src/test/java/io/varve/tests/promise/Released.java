@@ -73,7 +73,7 @@ final class Released {
   static void requireNone(List<String> lines, String fault, String fix) {
     if (!lines.isEmpty()) {
       throw new AssertionError(
-          "%s%n  %s%n%s%nSee CONTRIBUTING.md, \"Two promises\"."
+          "%s%n  %s%n%s%nSee docs/development/releases.md."
               .formatted(fault, String.join(System.lineSeparator() + "  ", lines), fix));
     }
   }

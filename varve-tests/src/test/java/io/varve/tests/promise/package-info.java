@@ -1,4 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/// What a release promises to its users, and whether this checkout keeps it (CONTRIBUTING.md, "Two
-/// promises").
+/// What a release promises to its users, and whether this checkout keeps it (see
+/// docs/development/releases.md).
 package io.varve.tests.promise;
