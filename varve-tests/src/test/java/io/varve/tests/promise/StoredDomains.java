@@ -138,20 +138,8 @@ record StoredDomains(Instant made, Path folder, String seedDigest) {
     // This also replaces the socket in the URI.
     Archives.replace(folder, withPaths, story.get(3), daemonFolder(libvirt).toString());
     ReleasedHome.move(folder.resolve("home"), story.get(1), folder);
-    // A rule and the folder of its members are named after the URI.
-    Path rules = folder.resolve("home/host-rules");
-    for (String suffix : List.of(".json", "")) {
-      Files.move(
-          rules.resolve(ruleName(story.get(2)) + suffix),
-          rules.resolve(ruleName(libvirt.uri()) + suffix));
-    }
-    for (String owned : List.of("main", "images")) {
-      try (Stream<Path> files = Files.walk(folder.resolve(owned))) {
-        for (Path file : files.toList()) {
-          LibvirtDaemon.give(file);
-        }
-      }
-    }
+    moveRule(folder, story.get(2), libvirt);
+    giveToQemu(folder);
     for (String domain : DOMAINS) {
       libvirt.virsh("define", folder.resolve(domain + ".xml").toString()).ok();
     }
@@ -159,6 +147,26 @@ record StoredDomains(Instant made, Path folder, String seedDigest) {
     LibvirtDaemon.give(Files.createDirectories(startRecord.getParent()));
     LibvirtDaemon.give(Files.copy(folder.resolve("start-record"), startRecord));
     return new StoredDomains(Instant.parse(story.getFirst()), folder, story.get(4));
+  }
+
+  /// A rule and the folder of its members are named after the URI.
+  static void moveRule(Path folder, String formerUri, LibvirtDaemon libvirt) throws IOException {
+    Path rules = folder.resolve("home/host-rules");
+    for (String suffix : List.of(".json", "")) {
+      Files.move(
+          rules.resolve(ruleName(formerUri) + suffix),
+          rules.resolve(ruleName(libvirt.uri()) + suffix));
+    }
+  }
+
+  static void giveToQemu(Path folder) throws IOException {
+    for (String owned : List.of("main", "images")) {
+      try (Stream<Path> files = Files.walk(folder.resolve(owned))) {
+        for (Path file : files.toList()) {
+          LibvirtDaemon.give(file);
+        }
+      }
+    }
   }
 
   /// Does not call the product's function, so that a change to it fails the test.
