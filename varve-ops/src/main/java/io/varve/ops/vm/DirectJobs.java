@@ -51,6 +51,16 @@ final class DirectJobs {
       SnapshotVm request, VmSnapshotSpec spec, SnapshotRemark remark, OperationContext context) {
     String vm = request.vm();
     context.internals().poolsOfVm(vm).forEach(context::concerns);
+    if (request.adopt()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' is backed up directly, so `adopt` cannot move its disks".formatted(vm),
+          "Without `adopt`, its snapshot is a backup. For instant snapshots and clones, shut it down and run: varve vm adopt %s --pool %s"
+              .formatted(
+                  ShellWord.of(
+                      VmAddresses.domain(context.internals().rollbacks().inspect(vm).address())),
+                  poolForDisks(context)));
+    }
     if (spec.memory() || spec.kind() == SnapshotKindChoice.COMPUTE || remark.expires() != null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,

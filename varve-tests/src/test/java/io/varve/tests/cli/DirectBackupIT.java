@@ -123,7 +123,7 @@ class DirectBackupIT {
     bed.protect("web", "");
     vms.ok("replica forget vm:web repo::usb");
 
-    assertThat(vms.fails("status")).contains("has no repository");
+    assertThat(vms.fails("status")).contains("has no repository").doesNotContain("snapshots only");
     bed.host.passHours(24);
     vms.fails("upkeep");
     assertThat(vms.problems())
@@ -133,6 +133,20 @@ class DirectBackupIT {
     bed.host.follow(vms.problems().getFirst().fix());
     assertThat(vms.problems()).isEmpty();
     bed.assertNewestIsCurrent("usb", "web");
+  }
+
+  @Test
+  void aSnapshotThatAsksForAnAdoptionDoesNotBecomeABackup() throws IOException {
+    vms.define("web");
+    bed.protect("web", "");
+
+    String refusal = vms.fails("vm snapshot web@one --adopt");
+    assertThat(bed.names("usb", "web")).doesNotContain("one");
+
+    vms.ok(
+        refusal.replaceFirst("(?s).* run: varve ", "").replace("'", "").replace("POOL", "p").strip()
+            + " --yes");
+    assertThat(vms.ok("vm snapshot web@one --adopt")).contains("atomic snapshot");
   }
 
   @Test
