@@ -211,6 +211,7 @@ final class StatusAction extends Action {
             .forEach(to -> beside.computeIfAbsent(to, _ -> new ArrayList<>()).add(vm.name()));
         if (!copies.otherStorage()
             && copies.sameStorage().isEmpty()
+            && vm.newestSnapshot() != null
             && vm.protection().keep() != null) {
           alone.add(vm.name());
         }

@@ -38,8 +38,7 @@ import picocli.CommandLine.Parameters;
     name = "protect",
     description = {
       "Sets up snapshots, backups, replicas and boot tests.",
-      "It shows its plan, takes the first snapshot or backup, and enables the timer."
-          + " The VM keeps running.",
+      "It shows its plan, takes the first one, and schedules the next. The VM keeps running.",
     },
     footer = {
       "  varve vm protect --all --direct --keep 7d --at 02:00 --quiesce --to repo::usb",
@@ -67,10 +66,12 @@ import picocli.CommandLine.Parameters;
 @OptionGroup(
     title = "Consistency",
     options = {"--quiesce"},
+    text = "With --direct, a guest without an agent gets crash-consistent backups instead.")
+@OptionGroup(
+    title = "Several VMs at one instant",
     text =
-        "With --direct, it applies to the guests that have an agent. A list such as"
-            + " app,db gives these VMs the same settings, and takes their scheduled snapshots at"
-            + " one instant. A VM stays in that group until --off, or until it is in another"
+        "A list such as app,db gives these VMs the same settings, and takes their scheduled"
+            + " snapshots together. A VM stays in that group until --off, or until it is in another"
             + " list.")
 @OptionGroup(
     title = "Retention and destinations",
@@ -85,18 +86,17 @@ import picocli.CommandLine.Parameters;
     title = "Which VMs and disks",
     options = {"--except", "--exclude", "--forget-disk", "--libvirt"},
     text =
-        "--all moves no disk, and upkeep adds new domains. A VM inherits each setting"
-            + " that you do not give it.")
+        "--all stores a rule, which upkeep also applies to new domains. It moves no disk. A VM"
+            + " inherits each setting from the rule that you do not give it.")
 @OptionGroup(
     title = "Where the disks are stored",
     options = {"--pool", "--leave-disks", "--bitmaps", "--plain-mirror", "--take-in"},
     text =
-        "By default, the disks of a named VM move into a pool, which gets a scrub (a"
-            + " checksum verification). With --direct, each backup reads only the changes, and"
-            + " the host needs no space for a copy; a VM with mirrors changes over, and is asked"
-            + " before they are freed. With --leave-disks, each snapshot reads the disks, and"
+        "By default, the disks of a named VM move into a pool, which gets a scrub (a checksum"
+            + " verification). With --direct, each backup reads only the changes, and the host"
+            + " needs no space for a copy. With --leave-disks, each snapshot reads the disks, and"
             + " stores their changes in mirrors in the pool. With either, a revert needs"
-            + " --to-original.")
+            + " --to-original. A change from mirrors to --direct asks before it frees them.")
 @OptionGroup(
     title = "Boot tests",
     options = {"--test-boot", "--pattern"})
@@ -112,7 +112,8 @@ final class VmProtect extends Action {
       names = "--keep",
       paramLabel = "RULE",
       description =
-          "the snapshots to take and keep: 7d is 7 daily; 24h,7d,4w adds hourly and weekly ones")
+          "the backups or snapshots to take and keep: 7d is 7 daily; 24h,7d,4w adds hourly and"
+              + " weekly ones")
   @Nullable String keep;
 
   @Option(
@@ -127,8 +128,8 @@ final class VmProtect extends Action {
       names = "--dest-keep",
       paramLabel = "RULE",
       description =
-          "retention at the destinations, such as 24h,30d,12mo; all keeps everything, and unset"
-              + " uses each destination's own retention")
+          "the retention of backups and replicas, such as 7d,4w,6mo; or all, to keep everything; or"
+              + " unset, to leave each destination's as it is")
   @Nullable String destKeep;
 
   @Option(
@@ -155,8 +156,8 @@ final class VmProtect extends Action {
       names = "--pool",
       paramLabel = "POOL",
       description =
-          "the pool for disks that are not in one yet; required if there are several pools,"
-              + " and to move disks into one that is used for backups")
+          "the pool for disks that are not in one yet; required if there are several, or the only"
+              + " one is used for backups")
   @Nullable String pool;
 
   @Option(

@@ -42,7 +42,7 @@ import picocli.CommandLine.Parameters;
           + " libvirt domain.",
     },
     footer = {
-      "  varve vm restore repo::usb/shop --pool main --as shop-restored",
+      "  varve vm restore repo::usb/shop --pool main --pool-dir /srv/varve --as copy",
       "  varve vm restore repo::usb/shop --to-original",
       "  varve vm restore repo::usb --all --pool main --to-original --start --take-over",
       "  varve vm restore repo::usb/shop@monday --replace --start",
@@ -63,13 +63,12 @@ import picocli.CommandLine.Parameters;
             + " key must be allowed to run 'varve copy serve'.")
 @OptionGroup(
     title = "Restore over an existing VM",
-    options = {"--failback"},
     text =
-        "The VM must be off. --to-original is for disks that were left in place. It keeps"
-            + " their paths, formats and owners, creates lost images, and first saves those that"
-            + " exist as @before-restore. On a new host, --pool names the pool for the VM's"
-            + " records or mirrors. --replace is for disks in a pool. The VM keeps its identity,"
-            + " definition and protection, and what is readable stays as a snapshot.")
+        "The VM must be off. --to-original keeps the paths, formats and owners of its images,"
+            + " creates lost ones, and first saves those that exist as @before-restore. On a new"
+            + " host, it also needs a --pool, where Varve records the VM. With --replace, the VM"
+            + " keeps its identity, definition and protection, and what is readable stays as a"
+            + " snapshot.")
 @OptionGroup(
     title = "Restore a host, with --all",
     options = {"--take-over", "--before", "--except", "--from-host", "--attach", "--accept"},
@@ -104,6 +103,7 @@ import picocli.CommandLine.Parameters;
         "The VM reads from SOURCE through this command, and then switches to the pool's"
             + " files. If the command is interrupted, the guest pauses and loses nothing; 'varve"
             + " serve' or --resume continues.")
+@OptionGroup(title = "Return a VM to its former host", options = "--failback")
 @OptionGroup(
     title = "Damage and interruptions",
     options = {"--exclude", "--allow-damage", "--list", "--resume", "--abort"})
@@ -111,7 +111,7 @@ final class VmRestore extends Action {
   @Parameters(
       arity = "0..1",
       paramLabel = "SOURCE[@SNAP]",
-      description = "the replica or backup (default snapshot: the last one sent)")
+      description = "the backup or replica (default: its newest state)")
   @Nullable String source;
 
   @Option(
@@ -148,12 +148,13 @@ final class VmRestore extends Action {
           "update the disks that the VM had on this host, and keep their state as a snapshot")
   boolean failback;
 
-  @Option(names = "--replace", description = "restore over the registered VM, in its own pools")
+  @Option(names = "--replace", description = "restore over the VM, if its disks are in pools")
   boolean replace;
 
   @Option(
       names = "--to-original",
-      description = "write disks that were left in place back to their images")
+      description =
+          "restore over the VM's images, if it is protected with --direct or --leave-disks")
   boolean toOriginal;
 
   @Option(

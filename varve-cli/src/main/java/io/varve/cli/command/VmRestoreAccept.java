@@ -14,8 +14,8 @@ final class VmRestoreAccept {
   @Option(
       names = "--accept",
       description =
-          "with --all: restore nothing, and accept what earlier restores from SOURCE have left"
-              + " different; with --drill, that its last drill has failed")
+          "with --all: restore nothing, and stop status from reporting what a restore has left"
+              + " different; with --drill, a failed drill")
   boolean accept;
 
   static void run(Session session, AcceptRestore request) {

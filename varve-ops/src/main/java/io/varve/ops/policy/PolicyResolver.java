@@ -273,7 +273,7 @@ public record PolicyResolver(OperationContext context) {
       return "has no writable disk";
     }
     if (domain.drill()) {
-      return "a drill";
+      return "a restored copy or a test";
     }
     String vm = domain.vm();
     boolean owned =

@@ -212,7 +212,7 @@ class LeaveDisksIT {
             "vm pooled: protected",
             "gone: transient",
             "vm netboot: protected",
-            "drill: a drill",
+            "drill: a restored copy or a test",
             "own: has its own",
             "test-1: excepted");
     bed.define("late");
