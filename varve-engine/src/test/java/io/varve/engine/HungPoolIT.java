@@ -4,7 +4,9 @@ package io.varve.engine;
 import static io.varve.engine.TestBed.MIB;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolSpec;
@@ -48,6 +50,42 @@ class HungPoolIT {
           .isNotEmpty()
           .allMatch(text -> text.contains("pool 'hung' does not respond"));
       bed.varve.snapshots().create(at("e"), "s", SnapshotKindChoice.AUTO);
+    }
+  }
+
+  /// So a host that CephFS has evicted mounts it again, and calls on the old mount may never
+  /// return.
+  @Test
+  void aNewMountIsUsedWhileACallOnTheOldOneIsStillBlocked() throws IOException {
+    try (ScratchFileSystem fuse = ScratchFileSystem.fuse(root);
+        TestBed bed = new TestBed(root)) {
+      bed.varve.pools().create(PoolSpec.virtual("hung", fuse.root().resolve("hung")));
+
+      try (Closeable _ = fuse.hang()) {
+        assertThat(bed.varve.pools().list().getFirst().problem()).contains("does not respond");
+        fuse.remount();
+        assertThat(bed.varve.pools().list().getFirst().problem()).isNull();
+        bed.varve.disks().create("hung", "e", DiskSpec.of(MIB));
+      }
+    }
+  }
+
+  @Test
+  void guardedIoAlsoResumesOnANewMount() throws IOException {
+    System.setProperty(HangGuard.TEST_DEADLINE, "600");
+    try (ScratchFileSystem fuse = ScratchFileSystem.fuse(root);
+        Closeable _ = fuse.hang()) {
+      HangGuard guard = HangGuard.of(fuse.root());
+      HangGuard.Body<Boolean> lookUp = () -> Files.exists(fuse.root().resolve("file"));
+      assertThatThrownBy(() -> guard.call(HangGuard.Deadline.TRANSFER, lookUp))
+          .hasMessageContaining("does not respond");
+      assertThat(guard.isHung()).isTrue();
+
+      fuse.remount();
+      System.clearProperty(HangGuard.TEST_DEADLINE);
+      assertThat(guard.call(HangGuard.Deadline.PROBE, lookUp)).isFalse();
+    } finally {
+      System.clearProperty(HangGuard.TEST_DEADLINE);
     }
   }
 

@@ -96,6 +96,12 @@ public record ScratchFileSystem(Path root) implements Closeable {
     return () -> ToolRun.of(List.of("sh", "-c", "kill -CONT " + daemons.getFirst())).ok();
   }
 
+  /// Replaces a [#fuse] mount by a new one. What is blocked on the old one stays blocked.
+  public void remount() throws IOException {
+    ToolRun.of(List.of("umount", "--lazy", "--no-canonicalize", root.toString())).ok();
+    run(List.of("bindfs", root.resolveSibling("beneath").toString(), root.toString()));
+  }
+
   /// Uses up all space that is left, and returns the file that holds it.
   public Path fill() throws IOException {
     Path rest = root.resolve("rest");

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -16,8 +17,8 @@ import java.util.concurrent.Executors;
 /// Puts a deadline on the I/O in one directory, whose file system may hang (ADR 76). Thread-safe.
 ///
 /// Blocked I/O cannot be cancelled, so it runs in a worker, which is abandoned at the deadline.
-/// Until that worker returns, no further one starts for the directory. A worker calls
-/// [#requireAwaited] before it publishes or deletes anything.
+/// Until that worker returns, no further one starts for the directory, unless it is mounted again.
+/// A worker calls [#requireAwaited] before it publishes or deletes anything.
 ///
 /// Time is counted in slices of waiting, so a suspension of this process does not count.
 public final class HangGuard {
@@ -82,6 +83,13 @@ public final class HangGuard {
     IoWorker<T> worker = new IoWorker<>(io);
     THREADS.execute(worker);
     for (long idle = 0; !worker.awaitSlice(); ) {
+      try {
+        worker.recordMount(directory);
+      } catch (IOException e) {
+        // Nobody waits for it any more, so it must not publish anything.
+        worker.abandon(notResponding());
+        throw e;
+      }
       idle = worker.hasProgressed() ? 0 : idle + 1;
       if (idle >= limit(deadline)) {
         throw abandon(worker, idle);
@@ -95,7 +103,8 @@ public final class HangGuard {
   }
 
   /// A worker that has missed a shorter deadline may still return in time for this one.
-  private void awaitBlockedWorkers(Deadline deadline) {
+  private void awaitBlockedWorkers(Deadline deadline) throws IOException {
+    forgetFormerMounts();
     for (Map.Entry<IoWorker<?>, Long> each : Map.copyOf(blocked).entrySet()) {
       IoWorker<?> worker = each.getKey();
       for (long idle = each.getValue(); !worker.isDone(); idle++) {
@@ -106,6 +115,14 @@ public final class HangGuard {
         worker.awaitSlice();
       }
       blocked.remove(worker);
+    }
+  }
+
+  /// A worker on a mount that was replaced may never return, and says nothing about the new one.
+  private void forgetFormerMounts() throws IOException {
+    if (!blocked.isEmpty()) {
+      String mount = MountInfo.id(directory);
+      blocked.keySet().removeIf(worker -> !worker.mount().equals(mount));
     }
   }
 
@@ -168,19 +185,22 @@ public final class HangGuard {
   private record Probe(IoWorker<?> worker, long began) {}
 
   /// Returns a worker that is still blocked here, or else starts this probe.
-  private IoWorker<?> start(Body<?> probe) {
+  private IoWorker<?> start(Body<?> probe) throws IOException {
+    forgetFormerMounts();
     blocked.keySet().removeIf(IoWorker::isDone);
-    return blocked.keySet().stream()
-        .findAny()
-        .orElseGet(() -> {
-          IoWorker<?> worker = new IoWorker<>(probe);
-          THREADS.execute(worker);
-          return worker;
-        });
+    Optional<IoWorker<?>> waiting = blocked.keySet().stream().findAny();
+    if (waiting.isPresent()) {
+      return waiting.get();
+    }
+    IoWorker<?> worker = new IoWorker<>(probe);
+    worker.recordMount(directory);
+    THREADS.execute(worker);
+    return worker;
   }
 
   /// True if a worker has missed [Deadline#TRANSFER] here, and is still blocked.
-  public boolean isHung() {
+  public boolean isHung() throws IOException {
+    forgetFormerMounts();
     return blocked.entrySet().stream()
         .anyMatch(each -> !each.getKey().isDone() && each.getValue() >= Deadline.TRANSFER.slices());
   }

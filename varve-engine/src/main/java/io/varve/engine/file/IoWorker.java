@@ -4,6 +4,7 @@ package io.varve.engine.file;
 import io.varve.engine.StoreException;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,6 +30,8 @@ final class IoWorker<T> implements Runnable {
   private final AtomicBoolean progressed = new AtomicBoolean();
   private final List<Closeable> resources = new ArrayList<>();
   private volatile @Nullable StoreException abandoned;
+
+  private volatile String mount = "";
 
   /// The latch publishes these.
   private @Nullable T value;
@@ -89,6 +92,17 @@ final class IoWorker<T> implements Runnable {
   /// True if the body has left its thread interrupted.
   boolean wasInterrupted() {
     return interrupted;
+  }
+
+  /// Records the mount that it may be blocked on, unless it has.
+  void recordMount(Path directory) throws IOException {
+    if (mount.isEmpty()) {
+      mount = MountInfo.id(directory);
+    }
+  }
+
+  String mount() {
+    return mount;
   }
 
   void progress() {

@@ -1,22 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.store.host;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import io.varve.engine.file.MountInfo;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// A mounted file system, as `/proc/self/mountinfo` lists it.
 ///
 /// @param options those of the file system; an option without a value maps to an empty string
 record Mount(Path point, String type, String source, Map<String, String> options) {
-  private static final Pattern OCTAL = Pattern.compile("\\\\([0-7]{3})");
 
   /// The mount that contains a directory; null in a chroot that has no entry for its root.
   static @Nullable Mount of(Path directory) throws IOException {
@@ -25,17 +20,11 @@ record Mount(Path point, String type, String source, Map<String, String> options
 
   /// Does not access the directory's file system, which may hang.
   static @Nullable Mount ofRealPath(Path directory) throws IOException {
-    return find(new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8), directory);
+    return find(MountInfo.read(), directory);
   }
 
-  /// A later mount hides the earlier ones at and below its mount point.
   static @Nullable Mount find(String mountinfo, Path directory) {
-    String found = null;
-    for (String line : mountinfo.split("\n")) {
-      if ((directory + "/").startsWith(point(line).replaceFirst("/?$", "/"))) {
-        found = line;
-      }
-    }
+    String found = MountInfo.line(mountinfo, directory).orElse(null);
     if (found == null) {
       return null;
     }
@@ -45,7 +34,7 @@ record Mount(Path point, String type, String source, Map<String, String> options
       String[] pair = option.split("=", 2);
       options.put(pair[0], pair.length == 2 ? pair[1] : "");
     }
-    return new Mount(Path.of(point(found)), fileSystem[0], fileSystem[1], options);
+    return new Mount(Path.of(MountInfo.point(found)), fileSystem[0], fileSystem[1], options);
   }
 
   /// A path as the kernel's mount tables and `/etc/fstab` write it.
@@ -55,12 +44,5 @@ record Mount(Path point, String type, String source, Map<String, String> options
         .replace(" ", "\\040")
         .replace("\t", "\\011")
         .replace("\n", "\\012");
-  }
-
-  private static String point(String line) {
-    return OCTAL
-        .matcher(line.split(" ", 6)[4])
-        .replaceAll(escape ->
-            Matcher.quoteReplacement(Character.toString(Integer.parseInt(escape.group(1), 8))));
   }
 }

@@ -4,22 +4,25 @@ package io.varve.engine.internal.store.metadata;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.HangGuard;
+import io.varve.engine.file.MountInfo;
 import io.varve.engine.internal.store.host.CephMount;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import java.io.IOException;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /// Runs I/O on one pool in another thread, and stops waiting if the file system hangs.
 ///
 /// A thread in a hung system call cannot be interrupted, so it is abandoned. Until it returns,
-/// further calls fail at once and start no thread.
+/// further calls on that mount fail at once and start no thread. A new mount is tried, because a
+/// call on one that was evicted may never return.
 final class BoundedIo {
   private static final long SLICE_MILLIS = 100;
   private static final int SLICES = 30;
@@ -32,7 +35,9 @@ final class BoundedIo {
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("varve-pool-io").factory());
 
   private final PoolDirectory poolDir;
-  private final AtomicInteger overdue = new AtomicInteger();
+
+  /// The abandoned calls that have not returned, with the mounts that they are blocked on.
+  private final Map<CompletableFuture<?>, String> overdue = new ConcurrentHashMap<>();
 
   BoundedIo(PoolDirectory poolDir) {
     this.poolDir = poolDir;
@@ -40,7 +45,8 @@ final class BoundedIo {
 
   /// @throws BusyException if the pool does not respond
   <T> T call(Problems.Body<T> action) throws IOException {
-    if (overdue.get() > 0 || HangGuard.of(poolDir.root()).isHung()) {
+    if ((!overdue.isEmpty() && overdue.containsValue(MountInfo.id(poolDir.root())))
+        || HangGuard.of(poolDir.root()).isHung()) {
       throw unresponsive();
     }
     CompletableFuture<T> result = new CompletableFuture<>();
@@ -52,6 +58,7 @@ final class BoundedIo {
       }
     });
     boolean interrupted = false;
+    String mount = "";
     try {
       // Counts slices, so that time in which this process is suspended does not count.
       for (int slice = 0; slice < CEPH_SLICES; ) {
@@ -61,7 +68,9 @@ final class BoundedIo {
         try {
           return result.get(SLICE_MILLIS, TimeUnit.MILLISECONDS);
         } catch (TimeoutException _) {
-          slice++;
+          if (slice++ == 0) {
+            mount = MountInfo.id(poolDir.root());
+          }
         } catch (InterruptedException _) {
           // A cancelled operation still needs transactions to roll back.
           interrupted = true;
@@ -78,8 +87,8 @@ final class BoundedIo {
         Thread.currentThread().interrupt();
       }
     }
-    overdue.incrementAndGet();
-    var _ = result.whenComplete((_, _) -> overdue.decrementAndGet());
+    overdue.put(result, mount);
+    var _ = result.whenComplete((_, _) -> overdue.remove(result));
     throw unresponsive();
   }
 
