@@ -173,18 +173,23 @@ class ReferenceHostIT {
       softly
           .assertThat(differences(seen, recovery))
           .noneMatch(each -> each.key().isData() && seen.running().contains(each.key().subject()));
-    } while (killed && Effort.isExhaustive());
+    } while (killed && Effort.isExhaustive() && !hasReturnedToAnEarlierTime(recovery));
+  }
+
+  /// The same command would then be a new request, which fails for the VMs that are running. A run
+  /// may also be killed after it has completed.
+  private boolean hasReturnedToAnEarlierTime(Recovery recovery) throws IOException {
+    return recovery.options().contains("--before")
+        && differences(host.observe(), recovery).isEmpty()
+        && problems(host.run("varve status --json")).stream()
+            .noneMatch(each -> each.get("code").asString().equals("restore-incomplete"));
   }
 
   private record Report(List<Difference> differences, String output) {}
 
   /// Whatever remains different must fail the status, which names it.
   private Report restore(Recovery recovery, String options) throws IOException {
-    // After a complete return to an earlier time, the command would be a new request.
-    if (recovery.options().contains("--before")
-        && differences(host.observe(), recovery).isEmpty()
-        && problems(host.run("varve status --json")).stream()
-            .noneMatch(each -> each.get("code").asString().equals("restore-incomplete"))) {
+    if (hasReturnedToAnEarlierTime(recovery)) {
       return new Report(List.of(), "");
     }
     ToolRun restore = host.run(recovery.command() + " " + options);
