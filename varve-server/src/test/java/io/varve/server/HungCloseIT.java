@@ -111,6 +111,8 @@ class HungCloseIT {
       assertThatThrownBy(() -> bed.connect("p/a").close()).hasMessageContaining("closing 'p/a'");
       assertThatThrownBy(() -> bed.verbs.disks().resize(at("a"), 2 << 20, false))
           .isInstanceOf(BusyException.class);
+      assertThatThrownBy(() -> server.exports().detach("p/a", true))
+          .hasMessageContaining("closing 'p/a'");
       guest.write(0, ByteBuffer.wrap(new byte[] {7}));
       bed.verbs.snapshots().create(at("c"), "s", SnapshotKindChoice.AUTO);
       assertThat(bed.read("c@s", 0)).isEqualTo(7);

@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /// Attaches and detaches exports. Thread-safe.
@@ -188,11 +189,12 @@ public final class ExportManager implements ExportControl {
       requireNoClient(entry, others);
     }
     long deadline = System.nanoTime() + (force ? 0 : LEAVING.toNanos());
+    Predicate<OpenDisk> affected =
+        disk -> config.wordsFor(disk.known().address()).equals(List.of(entry));
     List<OpenDisk> open =
-        table.all().stream()
-            .filter(disk -> config.wordsFor(disk.known().address()).equals(List.of(entry)))
-            .filter(disk -> disk.staysOpen(deadline))
-            .toList();
+        table.all().stream().filter(affected).filter(disk -> disk.staysOpen(deadline)).toList();
+    // A disk whose close hangs is not listed as open, but its files are.
+    table.entries().stream().filter(affected).forEach(disk -> disk.deadline().refuseIfHung());
     if (!open.isEmpty() && !force) {
       throw new BusyException(
           ProblemCode.BUSY,
