@@ -31,6 +31,10 @@ class ReleasedDomainsIT {
   private static final Pattern BITMAP = Pattern.compile("varve-[0-9a-f-]{36}-[01]");
   private static final int BLOCK = 64 << 10;
 
+  /// Later releases keep the bitmap in QEMU's memory only.
+  private static final List<String> WITH_STORED_BITMAP =
+      List.of("domains-0.2.0.tar.gz", "domains-0.3.0.tar.gz");
+
   private static Path folder(LibvirtDaemon libvirt) throws IOException {
     return Files.createDirectory(libvirt.images().resolve("host"));
   }
@@ -78,6 +82,8 @@ class ReleasedDomainsIT {
       StoredDomains stored = StoredDomains.unpack(archive, folder(libvirt), libvirt);
       try (Host host =
           new Host(stored.folder(), Archives.clock(stored.made().plus(Duration.ofDays(1))))) {
+        assertThat(bitmaps(host))
+            .hasSize(WITH_STORED_BITMAP.contains(archive.getFileName().toString()) ? 1 : 0);
         mirrorRemovesItsStoredBitmapAndContinues(host, libvirt);
         cloneKeepsItsSeed(host, libvirt, stored);
         saveRecordFollowsASnapshot(host);
@@ -94,7 +100,6 @@ class ReleasedDomainsIT {
   /// shows that the stored token was understood.
   private static void mirrorRemovesItsStoredBitmapAndContinues(Host host, LibvirtDaemon libvirt)
       throws IOException {
-    assertThat(bitmaps(host)).hasSize(1);
     libvirt.virsh("start", "mail", "--paused").ok();
     assertThat(pull(host, "second")).contains("read in full", "restarted");
     StoredDomains.writeAsGuest(libvirt, 0, 43);

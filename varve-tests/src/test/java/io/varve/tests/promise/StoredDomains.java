@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 ///
 /// | domain | what |
 /// |---|---|
-/// | `mail` | mirrored, with its own settings; its image has a bitmap with a write after `@first` |
+/// | `mail` | mirrored, with its own settings; it was written after `@first`, which a bitmap tracked |
 /// | `blog` | mirrored by the rule |
 /// | `debian` | adopted, and excepted from the rule; has a start record and a save record |
 /// | `web` | a clone of `debian@v1` with a cloud-init seed; protected by the rule |
@@ -80,7 +80,6 @@ record StoredDomains(Instant made, Path folder, String seedDigest) {
     writeAsGuest(libvirt, 0, MIRRORED);
     host.ok("vm snapshot mail@first");
     writeAsGuest(libvirt, 1, DIRTY);
-    // QEMU stores the bitmap when it exits.
     libvirt.virsh("destroy", "mail", "--graceful").ok();
   }
 
