@@ -95,7 +95,7 @@ public interface Snapshots {
   ///
   /// @param holder the person or program that holds it, one line of up to 255 characters
   /// @param reason free text with the same limit; may be empty
-  /// @throws RefusedException if it is held already
+  /// @throws RefusedException if it is held already, other than as the base of a replica
   HoldView hold(DiskAddress snapshot, String holder, String reason);
 
   /// Releases a hold. Has no effect if the snapshot is not held.

@@ -255,6 +255,20 @@ class ReplicaFollowsTest {
   }
 
   @Test
+  void aUsersHoldOnTheBaseOfAReplicaOutlastsTheNextTransfer() {
+    link.send("a");
+    here.varve.snapshots().hold(at("a@broken"), "me", "audit");
+    assertThatThrownBy(() -> here.varve.snapshots().hold(at("a@broken"), "you", ""))
+        .hasMessageContaining("held by me: audit");
+    change(here, "a", 3, "three");
+    link.send("a");
+    assertThatThrownBy(() -> here.varve.snapshots().delete(at("a@broken")))
+        .hasMessageContaining("held by me: audit");
+    here.varve.snapshots().release(at("a@broken"));
+    here.varve.snapshots().delete(at("a@broken"));
+  }
+
+  @Test
   void aSenderIsRefusedEveryDiskThatIsNotItsReplica() {
     link.send("a");
     change(there.withDisk("own", MIB), "own", 5, "released");

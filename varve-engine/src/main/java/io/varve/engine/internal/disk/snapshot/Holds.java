@@ -49,6 +49,12 @@ public final class Holds {
                 : Optional.empty());
   }
 
+  static boolean isOfReplica(Context context, PoolDirectory poolDir, SnapshotRow row) {
+    return find(context, poolDir, row)
+        .filter(hold -> hold.holder().startsWith(REPLICA))
+        .isPresent();
+  }
+
   /// Refuses if a user or a replica holds one of them.
   public static void requireFree(Context context, ResolvedDisk disk, List<SnapshotRow> rows) {
     for (SnapshotRow row : rows) {
@@ -89,9 +95,7 @@ public final class Holds {
             .toList();
     Predicate<SnapshotRow> released =
         row ->
-            find(context, disk.poolDir(), row)
-                    .filter(hold -> hold.holder().startsWith(REPLICA))
-                    .isPresent()
+            isOfReplica(context, disk.poolDir(), row)
                 && staying.stream().noneMatch(replica -> row.id().equals(replica.base()));
     requireFree(context, disk, rows.stream().filter(released.negate()).toList());
   }

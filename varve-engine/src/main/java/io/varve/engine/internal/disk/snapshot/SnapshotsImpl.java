@@ -316,7 +316,10 @@ public final class SnapshotsImpl implements Snapshots {
             snapshot,
             found -> {
               SnapshotRow row = requireStorage(found, snapshot);
-              Holds.requireFree(context, found, List.of(row));
+              // A replica takes its hold back when this one is released.
+              if (!Holds.isOfReplica(context, found.poolDir(), row)) {
+                Holds.requireFree(context, found, List.of(row));
+              }
               label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
               HoldRow made = context.read(tx -> tx.hold(row.id())).orElseThrow();
               return Holds.view(context, found.address() + "@" + row.name(), made);
