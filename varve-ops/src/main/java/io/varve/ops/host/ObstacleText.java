@@ -43,8 +43,14 @@ final class ObstacleText {
           refusal(
               ProblemCode.VM_EXISTS,
               "it exists here, but another host has stored a newer state: " + state(plan),
-              "%s. To give it that state, shut it down, run this, and repeat the command: %s"
-                  .formatted(except, plan.overwriteCommand()));
+              plan.isConnected()
+                  ? "%s. To give it that state, shut it down, run this, and repeat the command: %s"
+                      .formatted(except, plan.overwriteCommand())
+                  // A restore over a single VM needs its registration.
+                  : except
+                      + ". To give it that state, shut it down, and repeat the command with"
+                      + " --before 0s --replace. That restores every VM that differs from the"
+                      + " source, so add --except for those that must keep their data.");
       case RUNNING ->
           lost.isEmpty()
               ? refusal(

@@ -7,7 +7,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.ApiException;
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.CreateBackups;
 import io.varve.api.recovery.HostRestoreStep;
+import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreRequest;
@@ -22,6 +25,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -259,6 +263,47 @@ final class HostRestoreHazardsTest {
 
     assertThat(LossBed.names(refused, FAILED)).isEqualTo(LossBed.VMS);
     assertThat(bed.host.varve.disks().list("other")).isEmpty();
+  }
+
+  @Test
+  void aReinstalledHostThatIsBehindTheSourceCanCatchUp() throws IOException {
+    List<String> vms = List.of("app", "files");
+    Map<String, GuestState> newer = new TreeMap<>();
+    Path older = Files.move(bed.images, root.resolve("older"));
+    Files.createDirectory(bed.images);
+    try (Host standby = bed.standby()) {
+      bed.elsewhere(
+          standby,
+          RestoreHost.of(REPOSITORY, "main")
+              .libvirt(standby.libvirt.uri())
+              .takeOver(true)
+              .toOriginal(true)
+              .build());
+      for (String vm : vms) {
+        standby.libvirt.find(vm).write("vda", 1, 9);
+        newer.put(vm, standby.libvirt.find(vm).read());
+        standby.call(
+            BackupOperations.CREATE,
+            new CreateBackups("safe", "vm:" + vm, false, false, null, null, true));
+      }
+    }
+    LossBed.delete(bed.images);
+    Files.move(older, bed.images);
+    bed.reinstall();
+
+    RestoredHost refused = bed.attempt(bed.request(REPOSITORY).takeOver(true));
+
+    assertThat(LossBed.names(refused, FAILED)).isEqualTo(vms);
+    assertThat(refused.vms())
+        .flatExtracting(HostRestoreVm::steps)
+        .filteredOn(step -> step.cure() != null && step.cure().contains("--before 0s --replace"))
+        .hasSameSizeAs(vms);
+    RestoredHost fixed =
+        bed.attempt(bed.request(REPOSITORY).takeOver(true).before(bed.now()).replace(true));
+    assertThat(LossBed.names(fixed, FAILED)).as("%s", fixed).isEmpty();
+    for (String vm : vms) {
+      assertThat(bed.domain(vm).read().disks()).isEqualTo(newer.get(vm).disks());
+    }
   }
 
   @Test

@@ -183,6 +183,10 @@ final class LossBed implements AutoCloseable {
     return states;
   }
 
+  Instant now() {
+    return Instant.ofEpochMilli(millis.incrementAndGet());
+  }
+
   /// Returns a time after the night's backups.
   Instant night() {
     millis.addAndGet(Duration.ofDays(1).toMillis());
