@@ -148,7 +148,7 @@ public final class DirectTransfers {
         .forEach(why -> warnings.add(DirectUpkeep.notQuiesced(result.name(), why)));
     Map<String, Long> bytes = Objects.requireNonNull(result.stored().get(to)).bytes();
     List<CopyOutcome> outcomes = new ArrayList<>();
-    for (String disk : disks) {
+    for (String disk : stillAttached(vm, disks)) {
       outcomes.add(
           new CopyOutcome(
               disk,
@@ -165,6 +165,19 @@ public final class DirectTransfers {
               List.of()));
     }
     return outcomes;
+  }
+
+  /// A backup may have found that a disk was detached.
+  private List<String> stillAttached(String vm, List<String> disks) {
+    List<String> attached = new ArrayList<>(disks);
+    context.internals().vmDirectory().find(vm).ifPresent(now -> attached.retainAll(now.disks()));
+    if (attached.isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.DISK_NOT_FOUND,
+          "VM '%s' no longer has the disk, so its new backup lacks it".formatted(vm),
+          "Attach it again, or accept its removal as 'varve status' shows.");
+    }
+    return attached;
   }
 
   private boolean isCurrent(String vm, DirectVms.Backup backup) {

@@ -5,6 +5,7 @@ import io.varve.api.Problem;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.RepositoryLock;
 import io.varve.api.copy.CopyOperations;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
@@ -23,6 +24,7 @@ import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.CopyKind;
@@ -215,6 +217,22 @@ record DestinationChecks(
                       ? isOutage(cause(copy))
                       : disk.equals(on) || cause.equals(cause(copy))));
     }
+    String vm = inventory.vmsByDisk().get(copy.disk());
+    if (vm != null && !isBackup(copy) && isAutomatic(copy) && copy.last() != null && isDirect(vm)) {
+      return found
+          .add(
+              FindingCode.REPLICA_BEHIND,
+              disk,
+              "the replica in %s gets no new snapshots, because VM '%s' is backed up directly"
+                  .formatted(copy.to(), vm),
+              FixCommand.of(ProtectionOperations.PROTECT, "vm protect")
+                  .operand("vm", vm)
+                  .word("--no-direct")
+                  .field("direct", "false")
+                  .to("Give it mirrors"))
+          .or(forget(copy))
+          .from(cause(copy));
+    }
     if (!isBehind(copy)) {
       return null;
     }
@@ -231,6 +249,10 @@ record DestinationChecks(
         .or(forget(copy))
         .from(cause(copy))
         .urgentIf(isAutomatic(copy));
+  }
+
+  private boolean isDirect(String vm) {
+    return context.internals().mirrors().settings(vm).filter(Mirrors.Settings::direct).isPresent();
   }
 
   private static boolean isAutomatic(CopyView copy) {

@@ -559,15 +559,18 @@ final class VmChecks {
     }
     List<String> devices = disks.stream().map(ExcludedDisk::device).toList();
     boolean one = disks.size() == 1;
+    Optional<Mirrors.Settings> mirrors = context.internals().mirrors().settings(vm.name());
+    boolean direct = mirrors.filter(Mirrors.Settings::direct).isPresent();
+    String named =
+        (one ? "disk " : "disks ")
+            + Findings.some(disks.stream().map(ExcludedDisk::label).toList());
     List<Fix> fixes = new ArrayList<>();
     if (VmAddresses.isLibvirt(vm.address())
         && vm.disks().stream().anyMatch(each -> devices.contains(each.device()))) {
       String pool =
           inventory.disksOf(vm.name()).stream().findFirst().map(Addresses::pool).orElse(null);
       String purpose =
-          context.internals().mirrors().settings(vm.name()).isPresent()
-              ? "Mirror %s"
-              : "Move %s into the pool";
+          direct ? "Back %s up" : mirrors.isPresent() ? "Mirror %s" : "Move %s into the pool";
       fixes.add(protect(vm.name()).option("pool", pool).to(purpose.formatted(one ? "it" : "them")));
     }
     fixes.add(
@@ -577,11 +580,10 @@ final class VmChecks {
             .add(
                 FindingCode.DISK_UNCOVERED,
                 ScheduleSubject.vm(vm.name()),
-                "its snapshots and their copies lack the %s %s, which %s in no pool"
-                    .formatted(
-                        one ? "disk" : "disks",
-                        Findings.some(disks.stream().map(ExcludedDisk::label).toList()),
-                        one ? "is" : "are"),
+                direct
+                    ? "its backups lack the " + named
+                    : "its snapshots and their copies lack the %s, which %s in no pool"
+                        .formatted(named, one ? "is" : "are"),
                 fixes.getFirst())
             .asConsequence();
     finding.covering(Step.UNCOVERED_DISK);
