@@ -55,7 +55,7 @@ final class HostRuleEdit {
     }
     RequestSettings.requireEffect(given, policy);
     if (policy.get(Setting.DIRECT) && checksDestinations) {
-      DirectSteps.requireRepositories(policy.values(Setting.TO));
+      DirectSteps.requireRepositories(policy.values(Setting.TO), null);
     }
     List<String> except =
         request.except().isEmpty() && !request.unset().contains(EXCEPT)

@@ -92,8 +92,14 @@ record MirrorSteps(
     }
     List<VmBackup.Source> sources = mirrors.sources(address);
     Mirrors.Settings settings = settings(change, before, sources);
-    if (settings.direct() && !inUpkeep && !change.isRestore) {
-      DirectSteps.requireRepositories(change.after.values(Setting.TO));
+    if (settings.direct()) {
+      List<String> destinations = change.after.values(Setting.TO);
+      // A restored host has no destinations until it takes them over, which the status reports.
+      // A VM with mirrors keeps them until it has a repository.
+      boolean mayLackOne = change.isRestore || (inUpkeep && (before == null || before.direct()));
+      if (!destinations.isEmpty() || !mayLackOne) {
+        DirectSteps.requireRepositories(destinations, before == null ? null : vm);
+      }
     }
     requireReadable(request, settings, sources);
     Mirrors.Plan preview = mirrors.enable(address, successorOf, settings, true);

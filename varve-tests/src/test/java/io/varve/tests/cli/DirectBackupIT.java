@@ -28,6 +28,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// What direct backups read, store and report.
 @Tag("libvirt")
@@ -373,6 +375,36 @@ class DirectBackupIT {
   }
 
   @Test
+  void aDetachedDiskIsNotReportedAsBackedUp() throws IOException {
+    String two =
+        MirrorBed.disk(vms.image("a.raw", "-f raw %s 1M"), "vda")
+            + MirrorBed.disk(vms.image("b.raw", "-f raw %s 2M"), "vdb");
+    vms.define(VirtInstall.BIOS, "web", two);
+    bed.protect("web", "");
+    vms.virsh("detach-disk web vdb --config");
+
+    assertThat(vms.ok("backup create vm:web usb")).containsOnlyOnce("backed up as");
+    assertThat(vms.ok("runs last")).contains("web ").doesNotContain("p/web-vdb");
+    assertThat(vms.fails("status")).contains("--forget-disk p/web-vdb");
+  }
+
+  @Test
+  void aNewDiskFailsTheStatusUntilItIsBackedUp() throws IOException {
+    bed.startWithData("web", "web.raw", 1);
+    bed.protect("web", "");
+    vms.virsh(
+        "attach-disk web %s vdb --persistent --subdriver raw"
+            .formatted(vms.image("b.raw", "-f raw %s 2M")));
+
+    assertThat(vms.fails("status"))
+        .contains("its backups lack the disk vdb", "Back it up: ")
+        .doesNotContain("in no pool");
+    bed.host.follow(vms.problems().getFirst().fix());
+    assertThat(vms.problems()).isEmpty();
+    bed.assertNewestIsCurrent("usb", "web");
+  }
+
+  @Test
   void aSecondBackupOfADayKeepsTheOneWithAnExcludedDisk() throws IOException {
     String two =
         MirrorBed.disk(vms.image("a.raw", "-f raw %s 1M"), "vda")
@@ -435,6 +467,55 @@ class DirectBackupIT {
     vms.virsh("start web --paused");
     vms.ok("vm snapshot web@on");
     MirrorBed.assertEqual(bed.restored("usb", "web", "on"), List.of(Files.readAllBytes(volume)));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"repo::usb --to other", "other", "none"})
+  void upkeepDoesNotApplyAChangeOverThatWasRefused(String to) throws IOException {
+    bed.startWithData("web", "web.raw", 4);
+    String all = "vm protect --all --libvirt " + daemon.uri();
+    vms.ok(all + " --pool p --keep 7d --to repo::usb");
+    vms.ok("vm protect web --to " + to);
+    String refusal = vms.fails(all + " --direct");
+
+    for (int night = 0; night < 2; night++) {
+      vms.write("web");
+      bed.host.passHours(24);
+      assertThat(vms.fails("upkeep")).contains("the rule for all domains failed");
+    }
+
+    String newest = (to.equals("none") ? "p" : "other") + "/web@auto-2027-01-07-0600";
+    Path exported = bed.host.folder.resolve("newest.raw");
+    vms.ok("disk export %s %s --format raw".formatted(newest, exported));
+    assertThat(exported).hasBinaryContent(vms.contents("web").getFirst());
+    String fix = "vm protect web --no-direct";
+    assertThat(refusal).contains(fix);
+    assertThat(vms.fails("status")).contains(fix);
+    vms.ok(fix);
+    bed.night();
+    assertThat(vms.problems()).isEmpty();
+  }
+
+  @Test
+  void anAutomaticReplicaOfFormerMirrorsFailsTheStatus() throws IOException {
+    bed.startWithData("web", "web.raw", 4);
+    vms.ok(
+        "vm protect %s --leave-disks --pool p --keep 7d --to repo::usb"
+            .formatted(vms.address("web")));
+    vms.pull("web", "held");
+    vms.ok("snapshot hold p/web@held");
+    vms.ok("vm protect web --direct");
+    vms.ok("replica send p/web other --follow --no-snapshot");
+
+    assertThat(vms.problems())
+        .extracting(AttentionItem::code)
+        .containsExactly(FindingCode.REPLICA_BEHIND);
+
+    bed.host.follow(vms.problems().getFirst().fix());
+    vms.write("web");
+    bed.night();
+    assertThat(vms.problems()).isEmpty();
+    assertThat(vms.ok("snapshot list other/web")).contains("auto-2027-01-06");
   }
 
   @Test
