@@ -60,8 +60,8 @@ public enum FindingCode {
   HOOK_UNUSABLE(AttentionKind.SCHEDULE_FAILED),
   /// The last replication or backup failed.
   REPLICATION_FAILED(AttentionKind.REPLICA_STALE),
-  /// A replica is incomplete, or has lacked changes for 26 hours. Advice if upkeep does not update
-  /// it.
+  /// A replica is incomplete, has lacked changes for 26 hours, or is of a VM that now has direct
+  /// backups. Advice if upkeep does not update it.
   REPLICA_BEHIND(AttentionKind.REPLICA_STALE),
   /// A destination is not connected, hangs, or was not updated since it returned. Advice while
   /// `--away` permits that.
