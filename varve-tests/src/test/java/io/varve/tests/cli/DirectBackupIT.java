@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -484,9 +485,16 @@ class DirectBackupIT {
       assertThat(vms.fails("upkeep")).contains("the rule for all domains failed");
     }
 
-    String newest = (to.equals("none") ? "p" : "other") + "/web@auto-2027-01-07-0600";
+    String disk = (to.equals("none") ? "p" : "other") + "/web";
+    String newest =
+        Pattern.compile("auto-%s-\\d+".formatted(bed.host.today()))
+            .matcher(vms.ok("snapshot list " + disk))
+            .results()
+            .findFirst()
+            .orElseThrow()
+            .group();
     Path exported = bed.host.folder.resolve("newest.raw");
-    vms.ok("disk export %s %s --format raw".formatted(newest, exported));
+    vms.ok("disk export %s@%s %s --format raw".formatted(disk, newest, exported));
     assertThat(exported).hasBinaryContent(vms.contents("web").getFirst());
     String fix = "vm protect web --no-direct";
     assertThat(refusal).contains(fix);
@@ -515,7 +523,7 @@ class DirectBackupIT {
     vms.write("web");
     bed.night();
     assertThat(vms.problems()).isEmpty();
-    assertThat(vms.ok("snapshot list other/web")).contains("auto-2027-01-06");
+    assertThat(vms.ok("snapshot list other/web")).contains("auto-" + bed.host.today());
   }
 
   @Test

@@ -94,6 +94,10 @@ final class FindingBed implements AutoCloseable {
     offset = offset.plusHours(hours);
   }
 
+  LocalDate today() {
+    return LocalDate.ofInstant(clock.instant(), ZoneId.systemDefault());
+  }
+
   /// For a server that compares the time with its own.
   void useRealTime() {
     offset = Duration.ZERO;

@@ -117,6 +117,9 @@ public final class GuidePage {
             "TIME")
         .replaceAll("just now|\\bnow\\b|(in )?[\\d.]+ ?(µs|ms|s|min|h)\\b( ago)?", "TIME")
         .replace("TIME TIME", "TIME")
+        .replaceAll("\\d+ minutes? old", "TIME old")
+        // The age of the oldest monthly backup depends on the day of the month.
+        .replaceAll("reach back about \\d{3} days", "reach back MONTHS")
         // A served guest is delayed only if it sends a request during the snapshot.
         .replace("; guest paused for TIME", "")
         .replaceAll("-?[\\d.]+\\s+([KMGT]iB|B)\\b|[\\d.]+ ?%", "SIZE")
