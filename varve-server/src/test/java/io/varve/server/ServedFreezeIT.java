@@ -12,14 +12,17 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.testkit.Await;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.QemuGuest;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -121,10 +124,22 @@ class ServedFreezeIT {
   @Test
   void theServerThawsTheGuestOfAKilledCommand() throws Exception {
     assertThat(ServerProcess.java(Killed.class, bed.home.toString()).waitFor()).isEqualTo(KILLED);
-    // The console may still have a line from before the freeze.
-    guest.awaitProgress();
-    guest.awaitProgress();
+    awaitThaw();
     requireQuiet("killed");
+  }
+
+  /// The guest's progress alone proves no thaw: its console may have a line from before the freeze.
+  private static void awaitThaw() {
+    Await.until(
+        "the server's thaw of the guest",
+        () -> {
+          try (Stream<Path> files = Files.list(bed.sockets)) {
+            return files
+                .filter(file -> file.toString().endsWith(".frozen"))
+                .allMatch(marker -> marker.toFile().length() == 0);
+          }
+        });
+    guest.awaitProgress();
   }
 
   /// The next server starts while the command still has the locks of the disks.
@@ -139,7 +154,7 @@ class ServedFreezeIT {
         .isInstanceOf(VarveException.class);
     server = next.get(2, TimeUnit.MINUTES);
     assertThat(server.said).noneMatch(line -> line.contains("cannot"));
-    guest.awaitProgress();
+    awaitThaw();
     requireQuiet("after-" + name);
   }
 
