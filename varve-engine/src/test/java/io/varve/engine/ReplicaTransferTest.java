@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
@@ -86,6 +87,29 @@ class ReplicaTransferTest {
     assertThat(Files.getAttribute(there.varve.snapshots().show(at("a@one")).file(), "unix:ino"))
         .isEqualTo(inode);
     assertThat(TestBed.files(there.folder.resolve("receiving"))).isEmpty();
+    assertComplete();
+  }
+
+  /// A dangling link stands for the file of a parallel transfer: it is listed, but cannot be read.
+  @Test
+  void aTransferIgnoresAPartialFileThatDisappears() throws IOException {
+    Path gone = interrupt().resolveSibling("other.qcow2");
+    Files.createSymbolicLink(gone, gone.resolveSibling("renamed.qcow2"));
+
+    link.send("a");
+
+    Files.delete(gone);
+    assertComplete();
+  }
+
+  @Test
+  void aTransferDeletesAbandonedPartialFiles() throws IOException {
+    Path abandoned = Files.createFile(interrupt().resolveSibling("other.qcow2"));
+    Files.setLastModifiedTime(abandoned, FileTime.fromMillis(0));
+
+    link.send("a");
+
+    assertThat(abandoned).doesNotExist();
     assertComplete();
   }
 

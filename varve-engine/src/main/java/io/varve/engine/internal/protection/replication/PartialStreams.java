@@ -14,6 +14,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -125,11 +126,19 @@ final class PartialStreams {
     }
     try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
       for (Path file : files) {
-        long age = context.now() - Files.getLastModifiedTime(file).toMillis();
-        if (age > LONGEST.toMillis()) {
+        if (isAbandoned(file)) {
           context.locks().withAnyFence(poolDir, fence -> fence.delete(file));
         }
       }
+    }
+  }
+
+  private boolean isAbandoned(Path file) throws IOException {
+    try {
+      return context.now() - Files.getLastModifiedTime(file).toMillis() > LONGEST.toMillis();
+    } catch (NoSuchFileException _) {
+      // A parallel transfer has renamed or deleted its file since the listing.
+      return false;
     }
   }
 }
