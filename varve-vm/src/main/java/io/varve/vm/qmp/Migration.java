@@ -181,6 +181,7 @@ final class Migration {
     for (Look now = look(); !now.isOver(); now = look()) {
       pause(now, WHILE);
     }
+    awaitFinalized();
   }
 
   /// Waits until the memory of a VM that runs is written. At the end the VM stands.
@@ -195,6 +196,19 @@ final class Migration {
       pause(now, WHILE);
     }
     still.standsFor(Duration.ofMillis(now.downtime));
+    awaitFinalized();
+  }
+
+  /// QEMU reports the end of a migration before it leaves the run state `finish-migrate`, in which
+  /// it refuses `cont`.
+  private void awaitFinalized() throws VmException {
+    long end = System.nanoTime() + monitor.patience().progress().toNanos();
+    while (monitor.ask("query-status").part("return").text("status").equals("finish-migrate")) {
+      if (System.nanoTime() > end) {
+        throw failure("QEMU did not finalize the migration");
+      }
+      monitor.event(MOMENT);
+    }
   }
 
   private Look look() throws VmException {
@@ -255,6 +269,7 @@ final class Migration {
     while (isUnderWay(query()) && System.nanoTime() < end) {
       monitor.event(WHILE);
     }
+    awaitFinalized();
   }
 
   private Answer query() throws VmException {

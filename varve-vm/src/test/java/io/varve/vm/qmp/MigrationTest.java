@@ -7,8 +7,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.engine.vm.VmException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// How long QEMU may take to save memory.
 class MigrationTest {
@@ -53,5 +56,33 @@ class MigrationTest {
     assertThatThrownBy(() -> awaitPages("active", LONG))
         .isInstanceOf(VmException.class)
         .hasMessageContaining("nothing was written");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"completed", "cancelled"})
+  void aMigrationEndsOnlyWhenTheGuestCanResume(String status) throws Exception {
+    AtomicInteger finalizing = new AtomicInteger(3);
+    ScriptedServer.Script script =
+        peer -> {
+          for (String id = peer.greet();
+              !id.equals("none");
+              id = ScriptedServer.idOf(peer.hear())) {
+            String reply = status;
+            if (peer.last().contains("query-status")) {
+              reply = finalizing.getAndDecrement() > 0 ? "finish-migrate" : "postmigrate";
+            }
+            peer.say("{\"return\": {\"status\": \"%s\"}, \"id\": %s}".formatted(reply, id));
+          }
+        };
+    try (ScriptedServer server = new ScriptedServer(folder, script);
+        Monitor monitor = Monitor.connect(server.path(), Patience.USUAL)) {
+      if (status.equals("completed")) {
+        new Migration(monitor).awaitEnd(new Standstill(monitor));
+      } else {
+        new Migration(monitor).cancel();
+      }
+      assertThat(monitor.ask("query-status").part("return").text("status"))
+          .isEqualTo("postmigrate");
+    }
   }
 }
