@@ -128,7 +128,10 @@ public final class SharedMemory implements AutoCloseable {
 
   /// An atomic write of an aligned value, ordered after earlier accesses.
   public void putShortRelease(long offset, int value) {
-    SHORT.setRelease(ALL, locate(offset, Short.BYTES), (short) value);
+    // Not setRelease: until that is compiled, HotSpot on x86 uses a 16-bit exchange for it, and
+    // crashes if that instruction faults. An aligned plain store is a single instruction.
+    VarHandle.releaseFence();
+    ALL.set(JAVA_SHORT, locate(offset, Short.BYTES), (short) value);
   }
 
   public int getInt(long offset) {
