@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,6 +30,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// The restore of a host that has lost only a part of what it had. [InterruptedHostRestoreTest] has
 /// the same losses with a pool of replicas.
+@Tag("essential")
+@Tag("slow")
 final class HostLossesTest {
   @TempDir(factory = MemoryFolder.class)
   Path root;

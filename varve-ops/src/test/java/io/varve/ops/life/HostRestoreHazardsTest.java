@@ -28,12 +28,15 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Situations in which a host restore could succeed with other data than was asked for.
+@Tag("essential")
+@Tag("slow")
 final class HostRestoreHazardsTest {
   @TempDir(factory = MemoryFolder.class)
   Path root;

@@ -22,10 +22,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A host restore is killed at each step that no earlier run has reached, and repeated.
+@Tag("essential")
+@Tag("slow")
 final class InterruptedHostRestoreTest {
   @TempDir(factory = MemoryFolder.class)
   Path root;

@@ -27,12 +27,15 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// A VM whose mirrors are on a backup drive keeps its copies when its set-up changes.
+@Tag("essential")
+@Tag("slow")
 class SetUpChangeTest {
   @TempDir Path folder;
 

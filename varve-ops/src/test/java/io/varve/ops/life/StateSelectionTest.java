@@ -28,12 +28,15 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Which state of each VM a host restore selects, from a repository and from replicas.
+@Tag("essential")
+@Tag("slow")
 final class StateSelectionTest {
   private static final String USB = "repo::usb";
   private static final String VAULT = "vault";

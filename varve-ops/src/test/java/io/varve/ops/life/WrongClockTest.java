@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -31,6 +32,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// A VM keeps three daily states on its host, in a pool and in a repository. Its content is the
 /// number of the night.
+@Tag("essential")
+@Tag("slow")
 final class WrongClockTest {
   private static final List<String> DESTINATIONS = List.of("repo::a", RetentionSite.POOL);
 
