@@ -143,8 +143,8 @@ entry cluster-ceph 'an hour of faults in a cluster on CephFS, under a guest' cam
 entry cluster-gluster 'the same on GlusterFS' campaign tests 60 -Dvarve.store=gluster ClusterCampaignIT
 entry cluster-changes 'a rebuilt etcd, a replaced host, and a power cut of all hosts' campaign tests 1 ClusterChangesIT ClusterOutagesIT
 entry cluster-vhost 'a vhost-user guest through migrations and takeovers' campaign tests 1 VhostTakeoverIT
-entry cluster-upgrade 'a rolling upgrade from the previous release, under a guest' upgrade_from 92c1acf4
-entry cluster-upgrade-older 'the same from the release before it' upgrade_from 02806279
+entry cluster-upgrade 'a rolling upgrade from the previous release, under a guest' upgrade_from e44803bd
+entry cluster-upgrade-older 'the same from the release before it' upgrade_from 92c1acf4
 entry cluster-upgrade-oldest 'the same from the first release with clusters' upgrade_from 6df9827d
 entry nfs-cluster-hosts 'merges, migration and takeover on NFS' campaign tests 1 -Dvarve.store=nfs NfsClusterIT
 entry nfs-cluster-outages 'failures of the NFS server under guests' campaign tests 1 -Dvarve.store=nfs NfsOutagesIT

@@ -7,7 +7,7 @@
   <version>1</version>
 
   <properties>
-    <varve.version>0.4.0</varve.version>
+    <varve.version>0.5.0-SNAPSHOT</varve.version>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>

@@ -14,8 +14,8 @@ import org.junit.jupiter.api.Test;
 
 /// apt and dnf replace a package only with one that has a higher version.
 class PackageVersionTest {
-  /// The version of the newest released package, which was built from commit 92c1acf4.
-  private static final String RELEASED = "0.3.0";
+  /// The version of the newest released package, which was built from commit e44803bd.
+  private static final String RELEASED = "0.4.0";
 
   @Test
   void eachBuildUpgradesTheEarlierOnesForDpkg() throws IOException {
