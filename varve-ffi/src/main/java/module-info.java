@@ -23,5 +23,6 @@ module io.varve.ffi {
   exports io.varve.ffi.socket to
       io.varve.img,
       io.varve.nbd,
-      io.varve.server;
+      io.varve.server,
+      io.varve.vm;
 }

@@ -9,6 +9,7 @@ import io.varve.nbd.protocol.OptionReply;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,6 +61,10 @@ final class ClientHandshake implements Closeable {
       close();
       throw e;
     }
+  }
+
+  SocketChannel socket() {
+    return socket.socket();
   }
 
   /// The connection, to a client that has its disk.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd;
 
-import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.time.Duration;
@@ -22,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /// Once a connection is lost, all are: a server that comes back may have lost what it had accepted
 /// and not flushed. If there is nothing of that kind, the client may connect again, and each caller
 /// repeats the request that it had under way.
-final class ConnectionPool implements Closeable {
+final class ConnectionPool {
   private static final long PAUSE_NANOS = Duration.ofMillis(100).toNanos();
 
   /// Makes one more connection to the same disk.
@@ -269,8 +268,9 @@ final class ConnectionPool implements Closeable {
   }
 
   /// Ends all connections; requests that are under way fail.
-  @Override
-  public void close() throws IOException {
+  ///
+  /// @param disconnect whether idle connections send `NBD_CMD_DISC`
+  void close(boolean disconnect) throws IOException {
     Set<ClientLine> resting;
     Set<ClientLine> busy;
     lock.lock();
@@ -279,7 +279,7 @@ final class ConnectionPool implements Closeable {
         return;
       }
       closed = true;
-      resting = new HashSet<>(idle);
+      resting = disconnect ? new HashSet<>(idle) : Set.of();
       busy = new HashSet<>(all);
       busy.removeAll(resting);
       free.signalAll();

@@ -27,6 +27,12 @@ public record ExportDetails(
         name, description, bytes, flags, blocks, longestRequest, structured, extended, contexts);
   }
 
+  ExportDetails limitedTo(int requestBytes) {
+    int longest = Math.min(longestRequest, requestBytes);
+    return new ExportDetails(
+        name, description, size, flags, blocks, longest, structured, extended, contexts);
+  }
+
   /// With the line from the server's list, where it told none with the disk itself.
   ExportDetails describedAs(String listed) {
     return new ExportDetails(

@@ -10,7 +10,10 @@ import io.varve.nbd.protocol.Command;
 import io.varve.nbd.protocol.ErrorNumber;
 import io.varve.nbd.protocol.ExportFlag;
 import java.io.IOException;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
@@ -38,9 +41,19 @@ public final class NbdClient implements Storage {
 
   private static final long LONGEST = 1L << 40;
 
+  /// A block status reply has 8 bytes for each extent, and the smallest usual extent is a qcow2
+  /// subcluster of 2 KiB.
+  private static final int DATA_PER_STATUS_BYTE = 2048 / 8;
+
+  /// Gives another process a duplicate of a connected socket.
+  public interface SocketHolder {
+    void hold(SocketChannel socket) throws IOException;
+  }
+
   private final String name;
   private final List<ContextNumber> contexts;
   private final boolean writable;
+  private final boolean held;
   private final ConnectionPool lines;
   private final WholeBlocks blocks;
   private final ByteBuffer zeros = ByteBuffer.allocateDirect(ZERO_PIECE).asReadOnlyBuffer();
@@ -55,11 +68,13 @@ public final class NbdClient implements Storage {
       ExportDetails details,
       List<ContextNumber> contexts,
       boolean writable,
+      boolean held,
       ConnectionPool lines) {
     this.name = address.toString();
     this.details = details;
     this.contexts = contexts;
     this.writable = writable;
+    this.held = held;
     this.lines = lines;
     this.blocks = new WholeBlocks(details.blocks().minimum());
   }
@@ -69,6 +84,22 @@ public final class NbdClient implements Storage {
   /// @throws ExportRefusedException if the server has none of that name
   /// @throws ReadOnlyStorageException if it is to be changed, and the server does not allow that
   public static NbdClient open(NbdAddress address, ClientOptions options) throws IOException {
+    return open(address, options, null);
+  }
+
+  /// Connects to a local server that must never see its client leave, even if this process is
+  /// killed. The server has to end the connection.
+  ///
+  /// The client has one connection, which it passes to `holder` before it selects the disk. Each
+  /// reply fits into the socket's buffer, so the server never waits for a client that is gone.
+  /// [#close] sends nothing.
+  public static NbdClient openHeld(NbdAddress address, ClientOptions options, SocketHolder holder)
+      throws IOException {
+    return open(address, options.withConnections(1).withPatience(Duration.ZERO), holder);
+  }
+
+  private static NbdClient open(
+      NbdAddress address, ClientOptions options, @Nullable SocketHolder holder) throws IOException {
     List<String> wanted = new ArrayList<>(List.of(Export.ALLOCATION));
     wanted.addAll(options.contexts());
     ClientHandshake handshake = new ClientHandshake(address, options);
@@ -80,7 +111,16 @@ public final class NbdClient implements Storage {
           throw new IOException(address + ": the server has no context '" + each + "'");
         }
       }
-      ExportDetails details = handshake.choose(address.export(), true, names);
+      int longestRequest = Integer.MAX_VALUE;
+      if (holder != null) {
+        // The server's buffer has the same default size. The JDK reports half of it, and the
+        // kernel's overhead counts against it too.
+        int half = handshake.socket().getOption(StandardSocketOptions.SO_SNDBUF);
+        longestRequest = Integer.highestOneBit(half + half / 3);
+        holder.hold(handshake.socket());
+      }
+      ExportDetails details =
+          handshake.choose(address.export(), true, names).limitedTo(longestRequest);
       check(address, options, details);
       ClientLine first = new ClientLine(address.toString(), handshake.wire(), details);
       boolean several = (details.flags() & ExportFlag.MULTI_CONNECTION) != 0;
@@ -90,7 +130,7 @@ public final class NbdClient implements Storage {
               several ? options.connections() : 1,
               options.patience(),
               () -> another(address, options, details, contexts));
-      return new NbdClient(address, details, contexts, options.writable(), lines);
+      return new NbdClient(address, details, contexts, options.writable(), holder != null, lines);
     } catch (ExportRefusedException e) {
       handshake.leave();
       throw e;
@@ -366,6 +406,10 @@ public final class NbdClient implements Storage {
       throws IOException {
     int number = number(context);
     long most = details.extended() ? LONGEST : LONGEST_COMPACT;
+    if (held) {
+      most =
+          Math.min(most, (long) details.longestRequest() * DATA_PER_STATUS_BYTE / contexts.size());
+    }
     long from = blocks.down(position);
     long asked = Math.min(blocks.up(position + length, details.size()) - from, most);
     Export.StatusSink inside = from == position ? sink : new Behind(position - from, sink);
@@ -497,6 +541,6 @@ public final class NbdClient implements Storage {
 
   @Override
   public void close() throws IOException {
-    lines.close();
+    lines.close(!held);
   }
 }

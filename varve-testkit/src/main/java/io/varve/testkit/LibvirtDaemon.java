@@ -70,6 +70,11 @@ public final class LibvirtDaemon implements Closeable {
     return start(false, false, false);
   }
 
+  /// Like [#startWithoutHook()], with the QEMU of the distribution's release.
+  public static LibvirtDaemon startWithStockQemu() throws IOException {
+    return start(false, false, false, StockQemu::copyTo);
+  }
+
   /// Starts a daemon that logs its API calls for [#calls].
   public static LibvirtDaemon startCounting() throws IOException {
     return start(false, LibvirtNamespace.isAvailable(), true);
@@ -94,6 +99,16 @@ public final class LibvirtDaemon implements Closeable {
       throws IOException {
     Tiers.require("libvirt");
     Path qemu = Tools.require("qemu-system-x86_64");
+    return start(system, hook, counting, _ -> qemu);
+  }
+
+  private interface Emulator {
+    Path forDaemonIn(Path folder) throws IOException;
+  }
+
+  private static LibvirtDaemon start(boolean system, boolean hook, boolean counting, Emulator qemu)
+      throws IOException {
+    Tiers.require("libvirt");
     Tools.require("libvirtd");
     Tools.require("virsh");
     Path guest = QemuGuest.requireFolder();
@@ -106,7 +121,7 @@ public final class LibvirtDaemon implements Closeable {
       Files.createDirectory(folder.resolve(each));
     }
     // libvirt asks each QEMU that it finds for its abilities, which takes seconds.
-    Files.createSymbolicLink(folder.resolve("bin/qemu-system-x86_64"), qemu);
+    Files.createSymbolicLink(folder.resolve("bin/qemu-system-x86_64"), qemu.forDaemonIn(folder));
     Files.createSymbolicLink(folder.resolve("bin/qemu-img"), Tools.require("qemu-img"));
     for (String program :
         List.of("swtpm", "swtpm_setup", "swtpm_ioctl", "swtpm_cert", "certtool")) {

@@ -17,10 +17,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.Assumptions;
 
 /// A VM in a QEMU of its own, under TCG, whose guest writes numbered blocks to its disks for as
 /// long as it runs: see `dev/guest`. [GuestNumbers] judges what it wrote.
@@ -107,18 +105,7 @@ public final class QemuGuest implements Closeable {
   /// Where `dev/test-guest` puts the kernel and the initramfs, or the end of this test.
   public static Path requireFolder() {
     Tiers.require("guest");
-    String cache = System.getenv("XDG_CACHE_HOME");
-    String home = Objects.requireNonNullElse(System.getenv("HOME"), "/var/tmp");
-    Path caches = cache == null || cache.isEmpty() ? Path.of(home, ".cache") : Path.of(cache);
-    Path guest = caches.resolve("varve/test-guest");
-    if (!Files.exists(guest.resolve("made-of"))) {
-      String reason = "there is no test guest in " + guest + ": dev/test-guest makes it";
-      if ("true".equals(System.getenv("CI"))) {
-        throw new AssertionError(reason);
-      }
-      Assumptions.abort(reason);
-    }
-    return guest;
+    return ToolCache.require("test-guest/made-of", "dev/test-guest").resolveSibling("");
   }
 
   private static List<String> command(GuestSetup setup, Path guest, Path sockets) {

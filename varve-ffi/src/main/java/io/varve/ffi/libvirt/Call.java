@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ffi.libvirt;
 
-/// The C functions that [Library] calls. All of them are older than libvirt 3.8.
+/// The C functions that [Library] calls.
 enum Call {
   /// `int virGetLastErrorCode(void)`
   ERROR_CODE("virGetLastErrorCode", 0),
@@ -217,6 +217,10 @@ enum Call {
   BLOCK_INFO("virDomainGetBlockInfo", 4),
   /// In [Library#QEMU_FILE].
   MONITOR_COMMAND("virDomainQemuMonitorCommand", 4),
+  /// `int virDomainQemuMonitorCommandWithFiles(virDomainPtr domain, const char *cmd, unsigned int
+  /// ninfiles, int *infiles, unsigned int *noutfiles, int **outfiles, char **result, unsigned int
+  /// flags)`, in [Library#QEMU_FILE] since libvirt 8.2
+  MONITOR_COMMAND_WITH_FILES("virDomainQemuMonitorCommandWithFiles", 8),
   /// `int virDomainBackupBegin(virDomainPtr domain, const char *backupXML, const char
   /// *checkpointXML, unsigned int flags)`
   BEGIN_BACKUP("virDomainBackupBegin", 4),

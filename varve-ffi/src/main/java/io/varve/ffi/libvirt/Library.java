@@ -17,8 +17,8 @@ import java.util.concurrent.ConcurrentHashMap;
 /// Calls the functions of `libvirt.so.0`. Thread-safe.
 ///
 /// All calls share one signature, because the linker generates a dozen classes for each at every
-/// start. x86-64 and AArch64 pass the first six integers or pointers in registers, and a function
-/// ignores those that it does not declare.
+/// start. On x86-64 and AArch64, each integer or pointer takes one register or stack slot, and a
+/// function ignores those that it does not declare.
 ///
 /// A function returns a null pointer or -1 after an error. The error belongs to the operating
 /// system's thread, so it is read right after the call, before a virtual thread could move to
@@ -33,7 +33,8 @@ final class Library {
       Linker.nativeLinker()
           .downcallHandle(
               FunctionDescriptor.of(
-                  JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG));
+                  JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG,
+                  JAVA_LONG, JAVA_LONG));
 
   /// Empty if the host has no libvirt.
   static final Optional<Library> FOUND = find(FILE);
@@ -43,7 +44,7 @@ final class Library {
   private Library(SymbolLookup libvirt) {
     SymbolLookup libc = Linker.nativeLinker().defaultLookup();
     for (Call call : Call.values()) {
-      if (call != Call.MONITOR_COMMAND) {
+      if (call != Call.MONITOR_COMMAND && call != Call.MONITOR_COMMAND_WITH_FILES) {
         addresses.put(call, (call == Call.FREE ? libc : libvirt).findOrThrow(call.symbol));
       }
     }
@@ -59,15 +60,16 @@ final class Library {
     }
   }
 
-  /// Call it before [Call#MONITOR_COMMAND]. Returns false if the host lacks [#QEMU_FILE].
-  boolean loadMonitor() {
+  /// Loads a function of [#QEMU_FILE], which must precede its first call.
+  void loadQemuFunction(Call call) throws LibvirtException {
     try {
       addresses.computeIfAbsent(
-          Call.MONITOR_COMMAND,
-          call -> SymbolLookup.libraryLookup(QEMU_FILE, Arena.global()).findOrThrow(call.symbol));
-      return true;
+          call,
+          _ -> SymbolLookup.libraryLookup(QEMU_FILE, Arena.global()).findOrThrow(call.symbol));
     } catch (IllegalArgumentException | NoSuchElementException _) {
-      return false;
+      throw new LibvirtException(
+          LibvirtException.OPERATION_INVALID,
+          "%s is not installed, or lacks %s".formatted(QEMU_FILE, call.symbol));
     }
   }
 
@@ -78,7 +80,7 @@ final class Library {
     if (arguments.length != call.parameters) {
       throw new IllegalArgumentException(call.symbol + " takes " + call.parameters + " arguments");
     }
-    long[] words = new long[6];
+    long[] words = new long[8];
     for (int i = 0; i < arguments.length; i++) {
       words[i] =
           arguments[i] instanceof MemorySegment segment
@@ -88,7 +90,15 @@ final class Library {
     try {
       return (long)
           DOWNCALL.invokeExact(
-              addresses.get(call), words[0], words[1], words[2], words[3], words[4], words[5]);
+              addresses.get(call),
+              words[0],
+              words[1],
+              words[2],
+              words[3],
+              words[4],
+              words[5],
+              words[6],
+              words[7]);
     } catch (RuntimeException | Error e) {
       throw e;
     } catch (Throwable impossible) {

@@ -2,6 +2,7 @@
 package io.varve.ffi.libvirt;
 
 import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
@@ -57,20 +58,41 @@ public final class LibvirtBackup {
   /// `virDomainQemuMonitorCommand`: sends a QMP command, and returns the reply. libvirt marks the
   /// domain as tainted until QEMU exits.
   public String monitor(String command) throws LibvirtException {
-    if (!library.loadMonitor()) {
-      throw new LibvirtException(
-          LibvirtException.OPERATION_INVALID, Library.QEMU_FILE + " is not installed");
-    }
+    library.loadQemuFunction(Call.MONITOR_COMMAND);
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment result = arena.allocate(ADDRESS);
       library.number(
           Call.MONITOR_COMMAND, domain.pointer(), arena.allocateFrom(command), result, 0);
-      MemorySegment reply = result.get(ADDRESS, 0);
-      try {
-        return Library.text(reply);
-      } finally {
-        library.invoke(Call.FREE, reply);
-      }
+      return takeReply(result);
+    }
+  }
+
+  /// `virDomainQemuMonitorCommandWithFiles`: like [#monitor(String)], and QEMU receives a duplicate
+  /// of the file descriptor.
+  public String monitor(String command, int descriptor) throws LibvirtException {
+    library.loadQemuFunction(Call.MONITOR_COMMAND_WITH_FILES);
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment result = arena.allocate(ADDRESS);
+      library.number(
+          Call.MONITOR_COMMAND_WITH_FILES,
+          domain.pointer(),
+          arena.allocateFrom(command),
+          1,
+          arena.allocateFrom(JAVA_INT, descriptor),
+          MemorySegment.NULL,
+          MemorySegment.NULL,
+          result,
+          0);
+      return takeReply(result);
+    }
+  }
+
+  private String takeReply(MemorySegment result) {
+    MemorySegment reply = result.get(ADDRESS, 0);
+    try {
+      return Library.text(reply);
+    } finally {
+      library.invoke(Call.FREE, reply);
     }
   }
 

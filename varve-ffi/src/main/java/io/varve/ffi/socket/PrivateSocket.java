@@ -12,7 +12,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 ///
 /// Linux creates the file with the mode of the unbound socket, masked by the umask. The JDK hides
 /// the descriptor, so this marks the socket with a receive buffer size, which has no effect on a
-/// Unix socket, and searches for the mark as [PeerProcess] does.
+/// Unix socket, and searches for the mark as [SocketDescriptor] does.
 public final class PrivateSocket {
   private static final int SO_RCVBUF = 8;
   private static final int MARK_BYTES = 4321;

@@ -150,9 +150,25 @@ final class DirectBed implements AutoCloseable {
     vms.awaitWatchdog(vm);
   }
 
+  /// Like [#killBackup], and the watchdog dies too.
+  void killBackupAndWatchdog(String vm, String step, int number) throws IOException {
+    kill("direct-backup", step, number, VmOperations.SNAPSHOT, snapshot(vm, "killed"), true);
+  }
+
   /// Runs a request in a process that dies at the `number`th occurrence of a step.
   <Q extends Record> void kill(
       String action, String step, int number, Operation<Q, ?> operation, Q request)
+      throws IOException {
+    kill(action, step, number, operation, request, false);
+  }
+
+  private <Q extends Record> void kill(
+      String action,
+      String step,
+      int number,
+      Operation<Q, ?> operation,
+      Q request,
+      boolean withChildren)
       throws IOException {
     ToolRun run =
         ToolRun.of(
@@ -169,7 +185,8 @@ final class DirectBed implements AutoCloseable {
                 step,
                 String.valueOf(number),
                 operation.id(),
-                ApiJson.compact(request)));
+                ApiJson.compact(request),
+                String.valueOf(withChildren)));
     assertThat(run.exit()).as(run.err()).isEqualTo(9);
   }
 
@@ -182,7 +199,14 @@ final class DirectBed implements AutoCloseable {
           at(
               arguments[1],
               arguments[2],
-              atCall(Integer.parseInt(arguments[3]), () -> Runtime.getRuntime().halt(9)));
+              atCall(
+                  Integer.parseInt(arguments[3]),
+                  () -> {
+                    if (Boolean.parseBoolean(arguments[6])) {
+                      ProcessHandle.current().descendants().forEach(ProcessHandle::destroyForcibly);
+                    }
+                    Runtime.getRuntime().halt(9);
+                  }));
       try (Varve varve =
           Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withSteps(hook))) {
         Dispatcher dispatcher =

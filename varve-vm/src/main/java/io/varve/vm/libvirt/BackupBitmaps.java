@@ -4,6 +4,7 @@ package io.varve.vm.libvirt;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmStorage;
 import io.varve.vm.qmp.DirtyBitmaps;
+import io.varve.vm.qmp.SharedMonitor;
 import java.nio.charset.StandardCharsets;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -69,7 +70,9 @@ final class BackupBitmaps {
     this.caller = caller;
     this.owner = owner;
     this.qemu =
-        new DirtyBitmaps(command -> caller.answer(() -> domain.calls().backup().monitor(command)));
+        new DirtyBitmaps(
+            new SharedMonitor(
+                command -> caller.answer(() -> domain.calls().backup().monitor(command))));
   }
 
   /// Begins the names of the owner's bitmaps, exports and scratch files.

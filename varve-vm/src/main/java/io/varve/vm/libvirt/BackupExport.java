@@ -4,7 +4,6 @@ package io.varve.vm.libvirt;
 import io.varve.engine.vm.VmBackup;
 import io.varve.nbd.Export;
 import io.varve.nbd.NbdClient;
-import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
@@ -14,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param changes null if they are unknown
 record BackupExport(NbdClient client, @Nullable Changes changes, BackupWatchdog watchdog)
-    implements VmBackup.Image, Closeable {
+    implements VmBackup.Image {
 
   /// The export of a dirty bitmap.
   record Changes(NbdClient client, String context) {}
@@ -72,12 +71,5 @@ record BackupExport(NbdClient client, @Nullable Changes changes, BackupWatchdog 
   public void read(long offset, ByteBuffer target) throws IOException {
     watchdog.check();
     client.read(offset, target);
-  }
-
-  @Override
-  public void close() throws IOException {
-    try (NbdClient _ = changes == null ? null : changes.client) {
-      client.close();
-    }
   }
 }

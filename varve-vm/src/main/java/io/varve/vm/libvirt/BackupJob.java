@@ -8,18 +8,16 @@ import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmState;
 import io.varve.ffi.FileStat;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
-import io.varve.nbd.ClientOptions;
-import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
 import java.io.Closeable;
 import java.io.IOException;
-import java.net.UnixDomainSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -32,6 +30,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +52,11 @@ final class BackupJob implements VmBackup.Reading {
   private final String name;
   private final ScratchPlace place;
   private final BackupWatchdog watchdog;
+  private final ExportConnections connections;
+
+  /// A guest that has failed before the job is read like any other.
+  private final Optional<GuestFailure> earlierFailure;
+
   private final Map<String, Long> sizes = new LinkedHashMap<>();
   private final Map<String, Path> scratch = new HashMap<>();
   private final Map<String, BackupExport> exports = new HashMap<>();
@@ -76,6 +80,8 @@ final class BackupJob implements VmBackup.Reading {
     name = BackupBitmaps.prefix(request.owner()) + Long.toHexString(System.nanoTime()) + "-";
     live = caller.answer(domain::now);
     runFolder = runFolder(domain, caller, live);
+    connections = new ExportConnections(domain, caller, live, socket());
+    earlierFailure = caller.answer(() -> GuestFailure.of(domain));
     try {
       watchdog =
           new BackupWatchdog(
@@ -269,22 +275,15 @@ final class BackupJob implements VmBackup.Reading {
 
   private void connect() throws IOException {
     for (String device : sizes.keySet()) {
-      exports.put(device, new BackupExport(open(name + device, List.of()), null, watchdog));
+      NbdClient data = connections.open(name + device, List.of());
+      BackupExport.Changes changes = null;
       if (plan.base() != null && plan.nodes().containsKey(device)) {
         String export = name + "changes-" + device;
         String context = bitmaps.exportChanges(plan, device, export);
-        BackupExport.Changes changes =
-            new BackupExport.Changes(open(export, List.of(context)), context);
-        exports.computeIfPresent(
-            device, (_, data) -> new BackupExport(data.client(), changes, watchdog));
+        changes = new BackupExport.Changes(connections.open(export, List.of(context)), context);
       }
+      exports.put(device, new BackupExport(data, changes, watchdog));
     }
-  }
-
-  private NbdClient open(String export, List<String> contexts) throws IOException {
-    return NbdClient.open(
-        new NbdAddress(UnixDomainSocketAddress.of(socket()), export, false),
-        ClientOptions.readOnly().withContexts(contexts));
   }
 
   @Override
@@ -301,17 +300,40 @@ final class BackupJob implements VmBackup.Reading {
   @Override
   public void verify() throws IOException {
     watchdog.check();
-    boolean running =
+    try {
+      if (!caller.answer(this::isActive)) {
+        throw ended();
+      }
+    } catch (VmException e) {
+      // Only once the job has ended does libvirt's state show a crash.
+      try {
+        end();
+      } catch (VmException cause) {
+        cause.addSuppressed(e);
+        throw cause;
+      }
+      throw e;
+    }
+  }
+
+  private boolean isActive() throws LibvirtException {
+    for (String device : sizes.keySet()) {
+      if (!exists(domain, name) || domain.calls().blockJob(device).total() == 0) {
+        return false;
+      }
+    }
+    return exists(domain, name);
+  }
+
+  /// Ends the job, and fails if the guest has not survived it.
+  private void end() throws VmException {
+    Optional<GuestFailure> failure =
         caller.answer(() -> {
-          for (String device : sizes.keySet()) {
-            if (!exists(domain, name) || domain.calls().blockJob(device).total() == 0) {
-              return false;
-            }
-          }
-          return exists(domain, name);
+          abort(domain, name);
+          return GuestFailure.of(domain);
         });
-    if (!running) {
-      throw ended();
+    if (failure.isPresent() && !failure.equals(earlierFailure)) {
+      throw failure.get().duringRead(domain);
     }
   }
 
@@ -376,11 +398,9 @@ final class BackupJob implements VmBackup.Reading {
 
   /// Like [#close], after the domain was destroyed.
   void disconnect() throws IOException {
-    try (watchdog) {
+    try (watchdog;
+        connections) {
       watchdog.report(BackupWatchdog.Event.DONE);
-      for (BackupExport export : exports.values()) {
-        export.close();
-      }
     }
   }
 
@@ -388,17 +408,15 @@ final class BackupJob implements VmBackup.Reading {
   @Override
   public void close() throws IOException {
     try (watchdog) {
-      for (BackupExport export : exports.values()) {
-        export.close();
-      }
-      caller.answer(() -> {
-        abort(domain, name);
-        return true;
-      });
+      connections.close();
+      end();
       if (!frozen) {
         watchdog.report(BackupWatchdog.Event.DONE);
       }
       deleteScratchFiles();
+      if (caller.answer(domain::state) != VmState.OFF) {
+        connections.release();
+      }
     }
   }
 }

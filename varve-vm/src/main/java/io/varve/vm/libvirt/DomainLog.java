@@ -26,6 +26,11 @@ record DomainLog(Path file) {
           "^[-0-9 :.+]+: (?:shutting down, reason=(\\w+)|starting up)|^-uuid (\\S+)",
           Pattern.MULTILINE);
 
+  private static final Pattern START =
+      Pattern.compile(
+          "^[-0-9 :.+]+: starting up .*?qemu version: (\\d{1,3})\\.(\\d{1,3})\\.(\\d{1,3})",
+          Pattern.MULTILINE);
+
   /// Varve appends this line. The domain's next run cancels it.
   private static final String RESTORED =
       "varve: the disks were restored, which supersedes the save above";
@@ -50,6 +55,12 @@ record DomainLog(Path file) {
   /// no run. Empty if it is unknown.
   static String lastStop(String uri, String domain, String uuid) throws VmException {
     return query(uri, domain, log -> log.lastStop(uuid), "");
+  }
+
+  /// The version of the domain's QEMU process in libvirt's notation, such as 7002022. The installed
+  /// version may be newer. 0 if the log does not show it.
+  static long qemuVersion(String uri, String domain) throws VmException {
+    return query(uri, domain, DomainLog::qemuVersion, 0L);
   }
 
   private interface Query<T> {
@@ -109,6 +120,17 @@ record DomainLog(Path file) {
       in.skipNBytes(Math.max(0, Files.size(file) - TAIL_BYTES));
       return new String(in.readAllBytes(), ISO_8859_1);
     }
+  }
+
+  long qemuVersion() throws IOException {
+    long version = 0;
+    for (Matcher start = START.matcher(tail()); start.find(); ) {
+      version =
+          Long.parseLong(start.group(1)) * 1_000_000
+              + Long.parseLong(start.group(2)) * 1_000
+              + Long.parseLong(start.group(3));
+    }
+    return version;
   }
 
   String lastStop(String uuid) throws IOException {

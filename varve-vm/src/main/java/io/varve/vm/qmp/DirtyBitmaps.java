@@ -3,18 +3,11 @@ package io.varve.vm.qmp;
 
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
-/// The QMP commands for dirty bitmaps that exist only in QEMU's memory, on a monitor that another
-/// program owns.
-public record DirtyBitmaps(Channel monitor) {
-
-  /// Sends a command, and returns the reply.
-  public interface Channel {
-    String send(String command) throws VmException;
-  }
+/// The QMP commands for dirty bitmaps that exist only in QEMU's memory.
+public record DirtyBitmaps(SharedMonitor monitor) {
 
   /// @param recording it has had every write since it was added
   public record Bitmap(String name, boolean recording, boolean persistent) {}
@@ -24,7 +17,7 @@ public record DirtyBitmaps(Channel monitor) {
 
   public List<Node> nodes() throws VmException {
     List<Node> nodes = new ArrayList<>();
-    for (Answer node : run("query-named-block-nodes", "flat", true).parts("return")) {
+    for (Answer node : monitor.run("query-named-block-nodes", "flat", true).parts("return")) {
       List<Bitmap> bitmaps = new ArrayList<>();
       for (Answer each :
           node.has("dirty-bitmaps") ? node.parts("dirty-bitmaps") : List.<Answer>of()) {
@@ -41,7 +34,7 @@ public record DirtyBitmaps(Channel monitor) {
 
   /// @param recording false for the target of [#export]
   public void add(String node, String name, boolean recording) throws VmException {
-    run(
+    monitor.run(
         "block-dirty-bitmap-add",
         "node",
         node,
@@ -54,15 +47,16 @@ public record DirtyBitmaps(Channel monitor) {
   }
 
   public void remove(String node, String name) throws VmException {
-    run("block-dirty-bitmap-remove", "node", node, "name", name);
+    monitor.run("block-dirty-bitmap-remove", "node", node, "name", name);
   }
 
   /// Copies a bitmap, and offers the copy on QEMU's NBD server until that stops. QEMU exports no
   /// bitmap that is recording.
   public void export(String node, String bitmap, String copy, String export) throws VmException {
     add(node, copy, false);
-    run("block-dirty-bitmap-merge", "node", node, "target", copy, "bitmaps", List.of(bitmap));
-    run(
+    monitor.run(
+        "block-dirty-bitmap-merge", "node", node, "target", copy, "bitmaps", List.of(bitmap));
+    monitor.run(
         "block-export-add",
         "type",
         "nbd",
@@ -74,20 +68,5 @@ public record DirtyBitmaps(Channel monitor) {
         export,
         "bitmaps",
         List.of(copy));
-  }
-
-  private Answer run(String command, Object... arguments) throws VmException {
-    byte[] request =
-        Json.line(Json.object("execute", command, "arguments", Json.object(arguments)));
-    byte[] reply =
-        monitor
-            .send(new String(request, StandardCharsets.UTF_8).strip())
-            .getBytes(StandardCharsets.UTF_8);
-    Answer answer = Answer.parse(reply, 0, reply.length);
-    if (answer.has("error")) {
-      throw new VmException(
-          "QEMU refused %s: %s".formatted(command, answer.part("error").text("desc")), "");
-    }
-    return answer;
   }
 }
