@@ -29,16 +29,15 @@ final class BootDefinition {
     Node unchanged = stored.root().cloneNode(true);
     complete(stored, domain.ofGuest());
     nameVariables(stored, domain);
-    return (stored.root().isEqualNode(unchanged) ? xml : stored.xml() + "\n")
+    return (stored.root().isEqualNode(unchanged) ? xml : Xml.withSingleQuotes(stored.xml()) + "\n")
         + (domain.calls().autostart() || new WithheldRecord(stored.root()).defersAutostart()
             ? AUTOSTART + "\n"
             : "");
   }
 
-  /// Like [#isSame] for a domain that is off, without another request. A definition with passwords
-  /// never matches.
+  /// Like [#isSame] for a domain that is off, without another request.
   ///
-  /// @param stored it takes this over
+  /// @param stored with its passwords; it takes this over
   static Predicate<String> matcher(Domain domain, Definition stored, boolean autostart)
       throws LibvirtException {
     nameVariables(stored, domain);
@@ -48,7 +47,7 @@ final class BootDefinition {
         try {
           return isSame(
               earlier,
-              stored.xml() + DisplayPasswords.comments(stored) + (autostart ? AUTOSTART : ""));
+              DisplayPasswords.forStorage(stored.xml(), stored) + (autostart ? AUTOSTART : ""));
         } catch (LibvirtException _) {
           // The caller asks the domain.
           return false;

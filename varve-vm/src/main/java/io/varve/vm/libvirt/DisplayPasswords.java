@@ -7,7 +7,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.regex.Pattern;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
@@ -21,27 +21,46 @@ final class DisplayPasswords {
   private static final List<String> TYPES = List.of("vnc", "spice", "rdp");
   private static final List<String> CREDENTIALS =
       List.of("username", "passwd", "passwdValidTo", "connected");
-  private static final String LOCALHOST = "127.0.0.1";
-  private static final Pattern LOOPBACK = Pattern.compile("127(\\.\\d{1,3}){3}|::1|localhost");
 
   private DisplayPasswords() {}
 
-  /// The XML of a domain without its passwords, followed by the comments.
+  /// The XML of a domain as a snapshot stores it.
   static String dump(Domain domain, int flags) throws LibvirtException {
     String xml = domain.calls().xml(flags);
+    return xml.contains("<graphics")
+        ? forStorage(xml, Definition.parse(domain.calls().xml(flags | LibvirtDomain.XML_SECURE)))
+        : xml;
+  }
+
+  /// Removes the passwords and [closes][DisplayListeners#close] the displays, and adds the
+  /// comments.
+  ///
+  /// @param whole the same definition with its passwords
+  static String forStorage(String xml, Definition whole) throws LibvirtException {
+    String comments = comments(whole);
+    return close(xml, withPassword(comments)::contains) + comments;
+  }
+
+  /// The same for a definition whose passwords are unknown, so that each display may have had one.
+  static String forStorage(String xml) throws LibvirtException {
+    return close(xml, _ -> true);
+  }
+
+  private static String close(String xml, Predicate<String> hadPassword) throws LibvirtException {
     if (!xml.contains("<graphics")) {
       return xml;
     }
-    String comments =
-        comments(Definition.parse(domain.calls().xml(flags | LibvirtDomain.XML_SECURE)));
-    // The migratable XML has the passwords even without XML_SECURE.
-    if (xml.contains(" passwd=")) {
-      Definition definition = Definition.parse(xml);
-      Xml.descendants(definition.root(), "devices", "graphics")
-          .forEach(display -> display.removeAttribute("passwd"));
-      xml = definition.xml() + "\n";
+    Definition definition = Definition.parse(xml);
+    StringBuilder listeners = new StringBuilder();
+    for (Element display : displays(definition)) {
+      // The migratable XML has the passwords even without XML_SECURE.
+      display.removeAttribute("passwd");
+      listeners.append(
+          DisplayListeners.close(display, hadPassword.test(display.getAttribute("type"))));
     }
-    return xml + comments;
+    return listeners.isEmpty() && !xml.contains(" passwd=")
+        ? xml
+        : Xml.withSingleQuotes(definition.xml()) + "\n" + listeners;
   }
 
   /// @param whole a definition with its passwords
@@ -112,18 +131,18 @@ final class DisplayPasswords {
         continue;
       }
       String detail = "snapshots store no password";
-      Optional<String> exposure = exposure(display);
+      String fix = "; to set one, ";
+      Optional<String> exposure = DisplayListeners.exposure(display);
       if (exposure.isPresent()) {
-        bindToLocalhost(display);
+        DisplayListeners.bindToLocalhost(display);
         detail =
             "listens on %s instead of %s, because %s"
-                .formatted(LOCALHOST, AllowList.printable(exposure.get()), detail);
+                .formatted(DisplayListeners.LOCALHOST, AllowList.printable(exposure.get()), detail);
+        fix = "; to listen there again, change the address and ";
       }
       changes.add(
           new VmCloneChange(
-              VmCloneChange.Kind.CHANGED,
-              "graphics " + type,
-              detail + "; to set one, " + cure(address)));
+              VmCloneChange.Kind.CHANGED, "graphics " + type, detail + fix + cure(address)));
     }
     return changes;
   }
@@ -140,34 +159,5 @@ final class DisplayPasswords {
     CREDENTIALS.stream()
         .filter(from::hasAttribute)
         .forEach(name -> to.setAttribute(name, from.getAttribute(name)));
-  }
-
-  /// Where other hosts may reach a display; empty if they cannot.
-  private static Optional<String> exposure(Element display) {
-    List<Element> listens = Xml.children(display, "listen");
-    List<String> places = new ArrayList<>();
-    for (Element listen : listens) {
-      switch (listen.getAttribute("type")) {
-        case "socket", "none" -> {}
-        case "network" -> places.add("network " + listen.getAttribute("network"));
-        default -> places.add(listen.getAttribute("address"));
-      }
-    }
-    if (display.hasAttribute("listen") || (listens.isEmpty() && !display.hasAttribute("socket"))) {
-      places.add(display.getAttribute("listen"));
-    }
-    return places.stream()
-        .filter(place -> !LOOPBACK.matcher(place).matches())
-        .map(place -> place.isEmpty() ? "the address in qemu.conf" : place)
-        .findFirst();
-  }
-
-  /// The TLS and WebSocket ports use the same address.
-  private static void bindToLocalhost(Element display) {
-    List.of("listen", "socket").forEach(display::removeAttribute);
-    Xml.remove(display, "listen");
-    Element listen = Xml.add(display, "listen");
-    listen.setAttribute("type", "address");
-    listen.setAttribute("address", LOCALHOST);
   }
 }

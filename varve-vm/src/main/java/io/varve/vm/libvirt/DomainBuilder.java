@@ -62,7 +62,7 @@ final class DomainBuilder {
     this.keepsFirmware = vm.trusted();
     this.unplaced = new ArrayList<>(vm.files());
     try {
-      Definition stored = Definition.parse(vm.definition());
+      Definition stored = DisplayListeners.reopen(vm.definition());
       original = stored.root();
       if (!original.getTagName().equals("domain")) {
         throw new LibvirtException(LibvirtException.XML_ERROR, "it has no <domain>");

@@ -135,7 +135,7 @@ final class DomainStorage implements VmStorage {
         Xml.child(root, "memory")
             .filter(it -> !it.getAttribute("snapshot").equals("no"))
             .isPresent(),
-        definition,
+        definition == null ? null : DisplayPasswords.forStorage(Xml.withSingleQuotes(definition)),
         members,
         Xml.child(root, "memory")
             .map(memory -> memory.getAttribute("file"))

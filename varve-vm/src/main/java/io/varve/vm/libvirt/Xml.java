@@ -8,6 +8,8 @@ import java.io.StringWriter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import javax.xml.XMLConstants;
 import javax.xml.parsers.DocumentBuilder;
 import javax.xml.parsers.DocumentBuilderFactory;
@@ -32,6 +34,10 @@ final class Xml {
   /// Creating a parser costs as much as parsing a definition.
   private static final ThreadLocal<DocumentBuilder> PARSER =
       ThreadLocal.withInitial(Xml::newParser);
+
+  /// An element's start tag, after the parts of a document that may contain anything.
+  private static final Pattern MARKUP =
+      Pattern.compile("(?s)<!--.*?-->|<!\\[CDATA\\[.*?]]>|(<[^!?/](?:[^\">]++|\"[^\"]*+\")*+>)");
 
   private Xml() {}
 
@@ -85,6 +91,18 @@ final class Xml {
     } catch (ReflectiveOperationException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  /// Quotes the attributes in a result of [#text] as libvirt does. People edit a stored definition
+  /// with `sed`, which must match whether or not Varve has changed it.
+  static String withSingleQuotes(String text) {
+    return MARKUP
+        .matcher(text)
+        .replaceAll(markup ->
+            Matcher.quoteReplacement(
+                markup.group(1) == null
+                    ? markup.group()
+                    : markup.group().replace("'", "&apos;").replace('"', '\'')));
   }
 
   static Optional<Element> child(Element parent, String name) {

@@ -10,16 +10,21 @@ import io.varve.engine.vm.VmFactory;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.VirtInstall;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
-/// No domain is started, so nothing listens.
+/// Only a domain whose display is closed is started, so nothing listens.
 @Tag("interop")
 @Tag("libvirt")
 class DisplayPasswordsIT {
   private static final String ADDRESS = "192.0.2.1";
+
+  @TempDir Path folder;
 
   @Test
   void aDisplayIsNeverDefinedOnTheNetworkWithoutItsPassword() throws IOException {
@@ -53,6 +58,15 @@ class DisplayPasswordsIT {
         for (String stored : snapshots) {
           assertThat(stored).doesNotContain("example");
           daemon.virsh("undefine", "web").ok();
+          daemon.virsh("define", Files.writeString(folder.resolve("xml"), stored).toString()).ok();
+          assertThat(dump(daemon))
+              .as("defined by hand")
+              .contains("<listen type='none'/>")
+              .doesNotContain(ADDRESS);
+          daemon.virsh("start", "web").ok();
+          daemon.virsh("destroy", "web").ok();
+          assertThat(stored).as("the guide's sed expects these quotes").contains("type='qemu'");
+          daemon.virsh("undefine", "web").ok();
           List<VmCloneChange> changes = factory.preview(newVm(stored));
           assertThat(factory.define(newVm(stored))).isEqualTo(changes);
           if (password.isEmpty()) {
@@ -63,6 +77,7 @@ class DisplayPasswordsIT {
             assertThat(changes)
                 .extracting(VmCloneChange::item)
                 .containsExactly("graphics vnc: password", "graphics vnc");
+            assertThat(changes.getLast().detail()).contains("instead of " + ADDRESS);
             assertThat(changes.getFirst().withheld().effect())
                 .isEqualTo(VmCloneChange.Effect.FUNCTION);
             assertThat(factory.preview(newVm(DisplayPasswords.strip(stored))))

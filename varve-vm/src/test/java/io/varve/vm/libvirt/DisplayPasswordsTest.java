@@ -60,6 +60,56 @@ class DisplayPasswordsTest {
     assertThat(changes).hasSize(1);
   }
 
+  private static String store(String display) throws LibvirtException {
+    String xml = domain("<graphics " + display + "</graphics>");
+    return DisplayPasswords.forStorage(xml, Definition.parse(xml));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "type='vnc' passwd='p'><listen type='address'/>",
+        "type='vnc' passwd='p'><listen type='address' address='127.0.0.1'/>",
+        "type='vnc' passwd='p'><listen type='socket' socket='/a b--c'/>",
+        "type='vnc'><listen type='address' address='::'/>",
+        "type='spice'><listen type='socket'/><listen type='network' network='lan'/>"
+      })
+  void aStoredDisplayIsClosedAndVarveKnowsItsListeners(String display) throws Exception {
+    String stored = store(display);
+    assertThat(stored).containsOnlyOnce("<listen ").contains("<listen type='none'/>");
+    String original = domain("<graphics " + display.replace(" passwd='p'", "") + "</graphics>");
+    assertThat(Xml.text(DisplayListeners.reopen(stored).root()))
+        .isEqualTo(Definition.parse(original).xml());
+  }
+
+  @Test
+  void aLocalDisplayWithoutAPasswordIsStoredAsItIs() throws Exception {
+    String display = "type='vnc' port='-1'><listen type='address'/>";
+    assertThat(store(display)).contains(display).doesNotContain("listener");
+  }
+
+  @Test
+  void aDisplayWhosePasswordIsUnknownIsClosed() throws Exception {
+    assertThat(DisplayPasswords.forStorage(domain("<graphics type='vnc'/>")))
+        .contains("<listen type='none'/>")
+        .doesNotContain("password");
+  }
+
+  @Test
+  void anotherAddressIsAnEditAndSoIsAnOpenDisplayOfAnEarlierRelease() throws Exception {
+    String now = store("type='vnc' listen='0.0.0.0'>");
+    assertThat(BootDefinition.isSame(now, now)).isTrue();
+    assertThat(BootDefinition.isSame(store("type='vnc' listen='::'>"), now)).isFalse();
+    assertThat(BootDefinition.isSame(domain(VNC) + NO_VNC_PASSWORD, now)).isFalse();
+  }
+
+  @Test
+  void singleQuotesChangeNoContent() throws Exception {
+    String text = Xml.text(Xml.parse("<a b=\"'&quot;>\">\"c\"<![CDATA[<d e=\"'\">]]></a>"));
+    assertThat(Xml.withSingleQuotes(text)).startsWith("<a b='");
+    assertThat(Xml.text(Xml.parse(Xml.withSingleQuotes(text)))).isEqualTo(text);
+  }
+
   @Test
   void onlyTheDisplayThatHadNoPasswordStays() throws Exception {
     String stored = domain(VNC + "<graphics type='spice' listen='::'/>") + NO_VNC_PASSWORD;
