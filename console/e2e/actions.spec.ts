@@ -138,6 +138,8 @@ test("downloads a file and a folder from a snapshot", async ({ admin: page, demo
   );
   await button(page, "mail").click();
   expect(await download("Download today.txt")).toBe("Monday: all is well.\n");
+  await page.getByLabel("Keep the guest's owners").click();
+  expect(await download("Download today.txt as a tar archive")).toMatch(/ustar.*all is well/s);
 });
 
 test("maps a disk, finds a block and measures the cost of a write", async ({

@@ -3,6 +3,7 @@
 import {
   ActionIcon,
   Breadcrumbs,
+  Checkbox,
   Group,
   NativeSelect,
   Pagination,
@@ -74,11 +75,15 @@ async function sourceOf({ disk, vm }: Subject): Promise<string> {
   }
 }
 
-function downloadUrl(disk: string, snapshot: string, volume: string, path: string): string {
-  const fields = Object.entries({ path, ...volumeFields(volume) }).map(([name, value]) => [
-    name,
-    `${value}`,
-  ]);
+function downloadUrl(
+  disk: string,
+  snapshot: string,
+  volume: string,
+  path: string,
+  owners: boolean,
+): string {
+  const query = { path, ...volumeFields(volume), ...(owners ? { owners } : {}) };
+  const fields = Object.entries(query).map(([name, value]) => [name, `${value}`]);
   const [, , pool, name] = diskUrl(diskOf(volume, disk)).split("/");
   return `${BASE_PATH}/pools/${pool}/disks/${name}/snapshots/${encodeURIComponent(snapshot)}/files/content?${new URLSearchParams(fields)}`;
 }
@@ -86,10 +91,12 @@ function downloadUrl(disk: string, snapshot: string, volume: string, path: strin
 function Entry({
   entry,
   href,
+  owners,
   onOpen,
 }: {
   entry: Schemas["FileEntry"];
   href: string;
+  owners: boolean;
   onOpen: () => void;
 }) {
   const name = printable(entry.name);
@@ -123,7 +130,7 @@ function Entry({
             href={transport.downloadUrl(href)}
             download
             variant="subtle"
-            aria-label={`Download ${name}${entry.folder ? " as a tar archive" : ""}`}
+            aria-label={`Download ${name}${entry.folder || owners ? " as a tar archive" : ""}`}
           >
             <IconDownload size={16} />
           </ActionIcon>
@@ -145,6 +152,7 @@ type BrowserProps = {
 export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
   const [params, change] = useUrlState();
   const volume = params.get("volume") ?? "";
+  const owners = params.get("owners") === "yes";
   const folders = (params.get("path") ?? "").split("/").filter(Boolean);
   const page = Number(params.get("page")) || 1;
   const pathOf = (parts: string[]) => `/${parts.join("/")}`;
@@ -208,6 +216,12 @@ export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
           </Note>
         )}
         <Warnings of={listing?.warnings} />
+        <Checkbox
+          label="Keep the guest's owners and permissions"
+          description="Downloads are then tar archives, with ACLs, extended attributes and hard links. Otherwise only whoever extracts an archive can read its files."
+          checked={owners}
+          onChange={(event) => change({ owners: event.currentTarget.checked ? "yes" : "" })}
+        />
         <div className="muted small">
           A downloaded folder lacks device files, sockets, and file systems that are not in the
           snapshot.
@@ -228,7 +242,14 @@ export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
                     <Entry
                       key={entry.name}
                       entry={entry}
-                      href={downloadUrl(disk, snapshot, volume, pathOf([...folders, entry.name]))}
+                      href={downloadUrl(
+                        disk,
+                        snapshot,
+                        volume,
+                        pathOf([...folders, entry.name]),
+                        owners,
+                      )}
+                      owners={owners}
                       onOpen={() => open([...folders, entry.name])}
                     />
                   ))}

@@ -16,14 +16,14 @@ helpers() { systemctl list-units --no-legend --plain 'varve-mount@*' | cut -d ' 
 no_helper() { [ -z "$(helpers)" ]; }
 is_copy() { cmp tree/etc/hostname "$1" && [ "$(stat -c '%u:%g %a' "$1")" = '1234:70000 640' ]; }
 
-# ext, with a journal to replay. A download, as Cockpit makes it, keeps the owners.
+# ext, with a journal to replay. A download, as Cockpit makes it, can keep the owners.
 mke2fs -q -t ext4 -d tree ext.raw 8M
 debugfs -w -R 'feature needs_recovery' ext.raw
 snapshot_of ext
 has '"journal" *: *"replayed"' "$(varve snapshot files ext@now /etc --json)"
 mkdir download
 curl -sS --fail --unix-socket /run/varve/varve-api.sock \
-  'http://varve/api/v1/pools/main/disks/ext/snapshots/now/files/content?path=/etc' | tar -x -C download
+  'http://varve/api/v1/pools/main/disks/ext/snapshots/now/files/content?path=/etc&owners=true' | tar -x -C download
 is_copy download/etc/hostname
 
 # NTFS, through a junction to C:\etc, which ntfs-3g shows with its mount point.
@@ -45,7 +45,7 @@ truncate -s 300M xfs.raw
 printf '%s\n' - '0 0' 'd--755 0 0' 'etc d--755 0 0' "hostname ---640 1234 70000 $PWD/tree/etc/hostname" '$' '$' >proto
 mkfs.xfs -q -p proto xfs.raw
 snapshot_of xfs
-varve snapshot files xfs@now /etc --to "$PWD/from-xfs"
+varve snapshot files xfs@now /etc --to "$PWD/from-xfs" --owners
 is_copy from-xfs/hostname
 await no_helper
 

@@ -41,6 +41,9 @@ public final class Terminal {
   private final Map<String, String> environment;
   private final InstantSource clock;
 
+  /// True if standard output is that of this process.
+  private boolean system;
+
   /// Uses the system clock.
   ///
   /// @param environment the variables, as [System#getenv()] gives them
@@ -71,12 +74,26 @@ public final class Terminal {
 
   /// The terminal of this process.
   public static Terminal system() {
-    return new Terminal(
-        new FileInputStream(FileDescriptor.in),
-        new FileOutputStream(FileDescriptor.out),
-        new FileOutputStream(FileDescriptor.err),
-        new Tty(isTty(0), isTty(1), isTty(2)),
-        System.getenv());
+    Terminal terminal =
+        new Terminal(
+            new FileInputStream(FileDescriptor.in),
+            new FileOutputStream(FileDescriptor.out),
+            new FileOutputStream(FileDescriptor.err),
+            new Tty(isTty(0), isTty(1), isTty(2)),
+            System.getenv());
+    terminal.system = true;
+    return terminal;
+  }
+
+  /// If standard output is redirected to a regular file, leaves only its owner access to it.
+  public void makeOutputPrivate() throws IOException {
+    Path file = Path.of("/proc/self/fd/1");
+    if (system && Files.isRegularFile(file)) {
+      int mode = (int) Files.getAttribute(file, "unix:mode");
+      if ((mode & 077) != 0) {
+        Files.setAttribute(file, "unix:mode", mode & 0700);
+      }
+    }
   }
 
   private static PrintStream text(OutputStream to, boolean autoFlush) {

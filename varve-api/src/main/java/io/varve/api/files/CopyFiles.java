@@ -14,4 +14,8 @@ public record CopyFiles(
     @Doc("A file or directory in the guest.") String path,
     @Doc("The partition to read; logical partitions count from 5.") @Nullable Integer partition,
     @Doc("The LVM logical volume to read, as VG/LV.") @Nullable String volume,
-    @Doc("A new path on the server.") @HostPath String to) {}
+    @Doc("A new path on the server.") @HostPath String to,
+    @Doc(
+            "Keep the guest's owners, modes, ACLs, extended attributes and hard links. By default,"
+                + " only the server's user can read the copy.")
+        boolean owners) {}

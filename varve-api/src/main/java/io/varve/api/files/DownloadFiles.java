@@ -12,4 +12,8 @@ public record DownloadFiles(
     @Doc("The name of the snapshot; in a repository, `-` for the newest backup.") String snapshot,
     @Doc("A file or directory in the guest.") String path,
     @Doc("The partition to read; logical partitions count from 5.") @Nullable Integer partition,
-    @Doc("The LVM logical volume to read, as VG/LV.") @Nullable String volume) {}
+    @Doc("The LVM logical volume to read, as VG/LV.") @Nullable String volume,
+    @Doc(
+            "Send a tar archive with the guest's owners, modes, ACLs, extended attributes and hard"
+                + " links. By default, the files of an archive are private and belong to root.")
+        boolean owners) {}

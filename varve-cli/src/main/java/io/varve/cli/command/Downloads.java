@@ -5,7 +5,7 @@ import io.varve.api.Download;
 import io.varve.cli.UsageException;
 import java.io.IOException;
 
-/// Writes binary results to standard output.
+/// Writes guest data to standard output.
 final class Downloads {
   private Downloads() {}
 
@@ -20,6 +20,12 @@ final class Downloads {
   /// Writes and closes a download.
   static void print(Session session, Download download) throws IOException {
     try (download) {
+      try {
+        // The shell has created the file with the user's umask.
+        session.terminal().makeOutputPrivate();
+      } catch (IOException e) {
+        session.note("warning: other users may read the output file: " + e.getMessage());
+      }
       download.writeTo(session.terminal().out());
     }
     session.terminal().flush();

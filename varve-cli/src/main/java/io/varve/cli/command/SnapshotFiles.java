@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
     })
 @OptionGroup(
     title = "Common options",
-    options = {"--to", "--stdout"})
+    options = {"--to", "--stdout", "--owners"})
 @OptionGroup(
     title = "Select a file system",
     options = {"--partition", "--volume"},
@@ -106,6 +106,14 @@ final class SnapshotFiles extends Action {
           "write the file to standard output; a directory or a link is written as a tar archive")
   boolean stdout;
 
+  @Option(
+      names = "--owners",
+      description =
+          "keep the guest's owners, modes, ACLs, extended attributes and hard links; otherwise"
+              + " only you can read the copy. --to then needs root, and --stdout writes a tar"
+              + " archive")
+  boolean owners;
+
   @Override
   void run(Session session) throws IOException {
     int inRepository =
@@ -117,13 +125,16 @@ final class SnapshotFiles extends Action {
     if (stdout && (to != null || session.json())) {
       throw new UsageException("--stdout excludes --to and --json", "use only one of them");
     }
+    if (owners && to == null && !stdout) {
+      throw new UsageException("--owners applies only to a copy", "add --to or --stdout");
+    }
     if (stdout) {
       Downloads.requireRedirect(session, "... > FILE, or ... | tar -x");
       Downloads.print(
           session,
           session.call(
               FileOperations.DOWNLOAD,
-              new DownloadFiles(pool, address.disk(), name, path, partition, volume)));
+              new DownloadFiles(pool, address.disk(), name, path, partition, volume, owners)));
       return;
     }
     session.looking("reading " + snapshot);
@@ -140,7 +151,14 @@ final class SnapshotFiles extends Action {
           session.call(
               FileOperations.COPY,
               new CopyFiles(
-                  pool, address.disk(), name, path, partition, volume, session.serverPath(to))));
+                  pool,
+                  address.disk(),
+                  name,
+                  path,
+                  partition,
+                  volume,
+                  session.serverPath(to),
+                  owners)));
     }
   }
 

@@ -35,7 +35,9 @@ public final class Kernel {
   private static final int IO_URING_ENTER;
   private static final int IO_URING_REGISTER;
   private static final int IO_URING_SETUP;
+  private static final int LREMOVEXATTR;
   private static final int LSEEK;
+  private static final int LSETXATTR;
   private static final int MADVISE;
   private static final int MMAP;
   private static final int MUNMAP;
@@ -66,7 +68,9 @@ public final class Kernel {
     IO_URING_ENTER = SystemCall.IO_URING_ENTER.number(platform);
     IO_URING_REGISTER = SystemCall.IO_URING_REGISTER.number(platform);
     IO_URING_SETUP = SystemCall.IO_URING_SETUP.number(platform);
+    LREMOVEXATTR = SystemCall.LREMOVEXATTR.number(platform);
     LSEEK = SystemCall.LSEEK.number(platform);
+    LSETXATTR = SystemCall.LSETXATTR.number(platform);
     MADVISE = SystemCall.MADVISE.number(platform);
     MMAP = SystemCall.MMAP.number(platform);
     MUNMAP = SystemCall.MUNMAP.number(platform);
@@ -98,6 +102,16 @@ public final class Kernel {
   // int openat(int dirfd, const char *path, int flags, mode_t mode);
   public static long open(long path, int flags, int mode) {
     return GATE.call(OPENAT, AT_FDCWD, path, flags, mode, 0, 0);
+  }
+
+  // int lsetxattr(const char *path, const char *name, const void *value, size_t size, int flags);
+  public static long lsetxattr(long path, long name, long value, long size) {
+    return GATE.call(LSETXATTR, path, name, value, size, 0, 0);
+  }
+
+  // int lremovexattr(const char *path, const char *name);
+  public static long lremovexattr(long path, long name) {
+    return GATE.call(LREMOVEXATTR, path, name, 0, 0, 0, 0);
   }
 
   // int close(int fd);

@@ -212,7 +212,30 @@ final class Appliance {
 
   /// Mounts a volume in the appliance, which replays its journal. Its files are readable after
   /// [#expose].
-  VolumeOpener.Opened mount(Volume volume) throws IOException {
+  VolumeOpener.Opened mount(Volume volume, ApplianceAttributes.Source attributes)
+      throws IOException {
+    String directory = mountVolume(volume);
+    boolean fat = volume.content().isFat();
+    return new VolumeOpener.Opened(
+        new MountedFiles(workspace.files().resolve(directory), false, fat ? null : attributes),
+        fat ? JournalState.CLEAN : JournalState.REPLAYED,
+        null,
+        volume.content() == Content.BTRFS
+            ? subvolumes("/" + directory, mountFailure(volume))
+            : Subvolumes.NONE);
+  }
+
+  /// Mounts a volume in an appliance that is never exposed.
+  ApplianceAttributes mountForAttributes(Volume volume) throws IOException {
+    return new ApplianceAttributes(this, "/" + mountVolume(volume));
+  }
+
+  private static String mountFailure(Volume volume) {
+    return "cannot mount volume " + volume.view().describe();
+  }
+
+  /// Returns the name of its mount point.
+  private String mountVolume(Volume volume) throws IOException {
     Partition partition = volume.partition();
     String device =
         partition == null
@@ -227,14 +250,10 @@ final class Appliance {
           default -> "ro";
         };
     String directory = "volume" + mounts++;
-    String failure = "cannot mount volume " + volume.view().describe();
+    String failure = mountFailure(volume);
     require("mkmountpoint /" + directory, failure);
     require("mount-options %s %s /%s".formatted(options, device, directory), failure);
-    return new VolumeOpener.Opened(
-        new MountedFiles(workspace.files().resolve(directory), false),
-        volume.content().isFat() ? JournalState.CLEAN : JournalState.REPLAYED,
-        null,
-        volume.content() == Content.BTRFS ? subvolumes("/" + directory, failure) : Subvolumes.NONE);
+    return directory;
   }
 
   private Subvolumes subvolumes(String point, String failure) throws IOException {

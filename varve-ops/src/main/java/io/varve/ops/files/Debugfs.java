@@ -3,6 +3,7 @@ package io.varve.ops.files;
 
 import io.varve.ops.io.Tool;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -24,11 +25,11 @@ record Debugfs(Tool program, Path volume) {
     return execute("-R", command);
   }
 
-  /// Runs several commands as a script.
+  /// Runs several commands as a script. They have one character for each byte.
   String run(List<String> commands) throws IOException {
     Path script = Files.createTempFile("varve-files", null);
     try {
-      return execute("-f", Files.write(script, commands).toString());
+      return execute("-f", Files.write(script, commands, StandardCharsets.ISO_8859_1).toString());
     } finally {
       Files.delete(script);
     }

@@ -2,9 +2,7 @@
 package io.varve.ops.files;
 
 import java.io.IOException;
-import java.net.URI;
 import java.nio.channels.FileChannel;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -18,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 
 /// Copies a file, link or directory of an ext file system to the host with `rdump` of debugfs.
 ///
@@ -27,16 +26,19 @@ record ExtCopy(Debugfs debugfs) {
   /// With `inline_data`, debugfs pads shorter files to this size.
   private static final int INLINE_SIZE = 60;
 
-  GuestFiles.Copy copy(String path, Path staging) throws IOException {
+  GuestFiles.Copy copy(String path, Path staging, boolean owners) throws IOException {
     GuestFile source = new ExtFolders(debugfs).find(path);
     String top = path.replaceFirst("/+$", "");
     Map<String, GuestFile> entries = survey(source, top);
     String output =
         debugfs.run("rdump " + Debugfs.handle(source) + " " + Debugfs.quoted(staging.toString()));
+    // debugfs applies the guest's modes and owners.
+    PrivateCopy.restrict(staging);
     // debugfs names its copy after the handle.
     Path copy = staging.resolve(Debugfs.handle(source));
     List<String> leftOut = new ArrayList<>();
     List<String> failures = new ArrayList<>();
+    Map<String, GuestFile> copied = new LinkedHashMap<>();
     for (var entry : entries.entrySet()) {
       String name = top + GuestFile.readable(entry.getKey());
       if (!entry.getValue().hasContent()) {
@@ -44,11 +46,10 @@ record ExtCopy(Debugfs debugfs) {
         continue;
       }
       try {
-        verify(below(copy, entry.getKey()), entry.getValue());
+        verify(RawPaths.below(copy, entry.getKey()), entry.getValue());
+        copied.put(entry.getKey(), entry.getValue());
       } catch (NoSuchFileException _) {
         failures.add(name + ": not copied");
-      } catch (AccessDeniedException _) {
-        // The copy of a directory can be closed to its owner. Errors of debugfs still count.
       } catch (IOException e) {
         failures.add(name + ": " + MountedFiles.reason(e));
       }
@@ -60,14 +61,11 @@ record ExtCopy(Debugfs debugfs) {
         .map(line -> line.replace(copy.toString(), top))
         .distinct()
         .forEach(failures::add);
-    return new GuestFiles.Copy(copy, leftOut, failures);
-  }
-
-  /// Only a URI gives a path exact bytes in every locale.
-  private static Path below(Path directory, String rawPath) {
-    StringBuilder uri = new StringBuilder(directory.toUri().toString().replaceFirst("/$", ""));
-    rawPath.chars().forEach(c -> uri.append(c == '/' ? "/" : "%%%02X".formatted(c)));
-    return Path.of(URI.create(uri.toString()));
+    return new GuestFiles.Copy(
+        copy,
+        leftOut,
+        failures,
+        owners ? new ExtAttributes(debugfs).read(copied, top, failures) : new TreeMap<>());
   }
 
   /// Checks the size of a copied file, and removes the padding of inline data.
@@ -79,12 +77,10 @@ record ExtCopy(Debugfs debugfs) {
     if (!copy.isRegularFile() || copy.size() != INLINE_SIZE || source.size() > INLINE_SIZE) {
       throw new IOException("copied %d of %d bytes".formatted(copy.size(), source.size()));
     }
-    Files.setAttribute(file, "unix:mode", 0600);
     try (FileChannel open = FileChannel.open(file, StandardOpenOption.WRITE)) {
       open.truncate(source.size());
     }
     Files.setLastModifiedTime(file, copy.lastModifiedTime());
-    Files.setPosixFilePermissions(file, copy.permissions());
   }
 
   /// Lists `top` and all files below it by their raw relative paths. Refuses a damaged tree that

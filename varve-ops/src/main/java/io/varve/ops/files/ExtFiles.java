@@ -29,7 +29,12 @@ record ExtFiles(Debugfs debugfs) implements GuestFiles {
   }
 
   @Override
-  public Copy copy(String path, Path staging) throws IOException {
-    return new ExtCopy(debugfs).copy(path, staging);
+  public Copy copy(String path, Path staging, boolean owners) throws IOException {
+    return new ExtCopy(debugfs).copy(path, staging, owners);
+  }
+
+  @Override
+  public boolean hasOwners() {
+    return true;
   }
 }

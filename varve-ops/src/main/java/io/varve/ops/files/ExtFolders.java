@@ -18,7 +18,7 @@ import java.util.regex.Pattern;
 record ExtFolders(Debugfs debugfs) {
   /// `/inode/mode/user/group/name/size/`. A name may contain newlines.
   private static final Pattern ENTRY =
-      Pattern.compile("/(\\d{1,10})/([0-7]{6})/-?\\d+/-?\\d+/([^/]*)/(\\d{0,18})/\n");
+      Pattern.compile("/(\\d{1,10})/([0-7]{6})/(-?\\d{1,10})/(-?\\d{1,10})/([^/]*)/(\\d{0,18})/\n");
 
   /// A line of `ls -l`, with the inode and the local time. It escapes newlines in names.
   private static final Pattern DATED =
@@ -84,9 +84,13 @@ record ExtFolders(Debugfs debugfs) {
       long inode = Long.parseLong(entry.group(1));
       // Inode 0 marks an unused entry.
       if (inode != 0) {
-        GuestFile.Kind kind = GuestFile.Kind.of(Integer.parseInt(entry.group(2), 8));
+        int mode = Integer.parseInt(entry.group(2), 8);
+        var access =
+            new GuestAttributes.Access(
+                mode, (int) Long.parseLong(entry.group(3)), (int) Long.parseLong(entry.group(4)));
+        long size = Long.parseLong("0" + entry.group(6));
         entries.add(
-            new GuestFile(inode, entry.group(3), kind, Long.parseLong("0" + entry.group(4)), null));
+            new GuestFile(inode, entry.group(5), GuestFile.Kind.of(mode), size, null, access));
       }
       entry.region(entry.end(), answer.length());
     }

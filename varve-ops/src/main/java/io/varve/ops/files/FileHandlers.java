@@ -80,7 +80,7 @@ public final class FileHandlers {
         request.path(),
         new VolumeChoice(request.partition(), request.volume()),
         files -> {
-          List<String> leftOut = files.copy(target);
+          List<String> leftOut = files.copy(target, request.owners());
           String link =
               Files.isSymbolicLink(target) ? Files.readSymbolicLink(target).toString() : null;
           return new CopiedFiles(files.source(), target.toString(), leftOut, link);
@@ -90,7 +90,7 @@ public final class FileHandlers {
   private static Download download(DownloadFiles request, OperationContext context)
       throws IOException {
     Source snapshot = new Source(request.pool(), request.disk(), request.snapshot());
-    StagedDownload download = new StagedDownload(request.path(), context.environment());
+    StagedDownload download = new StagedDownload(request.path());
     try {
       return read(
           context,
@@ -98,7 +98,9 @@ public final class FileHandlers {
           request.path(),
           new VolumeChoice(request.partition(), request.volume()),
           files -> {
-            download.stage(files).forEach(each -> context.warn("left out special file: " + each));
+            download
+                .stage(files, request.owners())
+                .forEach(each -> context.warn("left out special file: " + each));
             files.source().warnings().forEach(context::warn);
             return download;
           });

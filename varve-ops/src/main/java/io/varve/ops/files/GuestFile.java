@@ -10,8 +10,14 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param rawName the name with one character for each byte
 /// @param modified null if it was not read
-public record GuestFile(
-    long inode, String rawName, Kind kind, long size, @Nullable Instant modified) {
+/// @param access likewise
+record GuestFile(
+    long inode,
+    String rawName,
+    Kind kind,
+    long size,
+    @Nullable Instant modified,
+    GuestAttributes.@Nullable Access access) {
   public enum Kind {
     FILE,
     FOLDER,
@@ -37,7 +43,7 @@ public record GuestFile(
   }
 
   GuestFile withModified(@Nullable Instant time) {
-    return new GuestFile(inode, rawName, kind, size, time);
+    return new GuestFile(inode, rawName, kind, size, time, access);
   }
 
   public String name() {

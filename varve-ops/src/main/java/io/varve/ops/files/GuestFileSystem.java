@@ -10,11 +10,13 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.FileTime;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -173,38 +175,40 @@ final class GuestFileSystem {
   /// Copies a file, link or directory to a new path on the host. The target appears when the copy
   /// has ended.
   ///
+  /// @param owners gives it the guest's owners; otherwise it is a [PrivateCopy]
   /// @return the guest paths of the devices, FIFOs and sockets, which are not copied
   /// @throws IOException naming each file that could not be copied; the target has all others
-  List<String> copy(Path target) throws IOException {
-    Path parent = requireNew(target);
+  List<String> copy(Path target, boolean owners) throws IOException {
+    Path staging = Files.createTempDirectory(requireNew(target), ".varve-files");
+    GuestFiles.Copy copy;
+    try (Closeable _ = () -> Folders.delete(staging)) {
+      PrivateCopy.prepare(staging);
+      if (owners && !Files.getAttribute(staging, "unix:uid").equals(0)) {
+        throw ApiException.usage(
+            "only root can give files in %s the guest's owners".formatted(staging.getParent()),
+            "run it as root, or download the files with their owners as a tar archive");
+      }
+      copy = stage(staging, owners);
+      copy.failures().addAll(new OwnerRestore().apply(copy, canonical));
+      if (copy.failures().isEmpty() || Files.exists(copy.file(), LinkOption.NOFOLLOW_LINKS)) {
+        Files.move(copy.file(), target);
+      }
+    }
+    copy.requireComplete(target.toString());
+    return copy.leftOut();
+  }
+
+  /// Makes a [PrivateCopy] of the path and of the file systems below it, in a private directory.
+  ///
+  /// @param owners also reads the attributes
+  GuestFiles.Copy stage(Path staging, boolean owners) throws IOException {
     if (!file.hasContent()) {
       throw ApiException.usage(
           "%s is a %s and has no content to copy".formatted(path, file.kind().word()),
           "specify a file, a symbolic link or a directory");
     }
-    Path staging = Files.createTempDirectory(parent, ".varve-files");
-    GuestFiles.Copy copy;
-    try (Closeable _ = () -> Folders.delete(staging)) {
-      copy = copyWithMounts(staging);
-      if (copy.failures().isEmpty() || Files.exists(copy.file(), LinkOption.NOFOLLOW_LINKS)) {
-        move(copy.file(), target);
-      }
-    }
-    if (!copy.failures().isEmpty()) {
-      throw new IOException(
-          "the copy %s is incomplete: %s%s"
-              .formatted(
-                  target,
-                  String.join("; ", copy.failures()),
-                  copy.leftOut().isEmpty()
-                      ? ""
-                      : "; special files skipped: " + String.join(", ", copy.leftOut())));
-    }
-    return copy.leftOut();
-  }
-
-  private GuestFiles.Copy copyWithMounts(Path staging) throws IOException {
-    GuestFiles.Copy top = location.copy(canonical, staging);
+    GuestFiles.Copy top = copyOf(location, canonical, staging, owners);
+    NavigableMap<String, GuestAttributes> attributes = top.attributes();
     List<String> leftOut = new ArrayList<>(top.leftOut());
     List<String> failures = new ArrayList<>(top.failures());
     notFollowed.forEach(point -> warnings.add("not copied: the file system mounted at " + point));
@@ -219,10 +223,15 @@ final class GuestFileSystem {
         Location source = tree.locate(point);
         warnOfJournal(source);
         warnIfManual(mount.getValue());
-        GuestFiles.Copy part = source.copy(point, staging);
+        GuestFiles.Copy part = copyOf(source, point, staging, owners);
         leftOut.addAll(part.leftOut());
         failures.addAll(part.failures());
+        String relative = GuestFile.raw(point.substring(canonical.length()));
+        // '0' follows '/'.
+        attributes.subMap(relative + "/", relative + "0").clear();
+        attributes.remove(relative);
         graft(part.file(), top.file(), point.substring(canonical.length() + 1));
+        part.attributes().forEach((below, each) -> attributes.put(relative + below, each));
       } catch (ApiException e) {
         (mount.getValue().isOptional() ? warnings : failures)
             .add("not copied: " + e.problem().detail());
@@ -230,7 +239,32 @@ final class GuestFileSystem {
         failures.add(point + ": " + MountedFiles.reason(e));
       }
     }
-    return new GuestFiles.Copy(top.file(), leftOut, failures);
+    dropPrivileges(attributes);
+    return new GuestFiles.Copy(top.file(), leftOut, failures, attributes);
+  }
+
+  private GuestFiles.Copy copyOf(Location source, String guestPath, Path staging, boolean owners)
+      throws IOException {
+    if (owners && !source.opened().files().hasOwners()) {
+      warnings.add(
+          "volume %s has no Unix owners, so the copy of %s is private"
+              .formatted(source.volume().view().describe(), GuestTree.shown(guestPath)));
+    }
+    return source.copy(guestPath, staging, owners);
+  }
+
+  /// A guest's setuid program would give its rights to any user of the host.
+  private void dropPrivileges(Map<String, GuestAttributes> attributes) {
+    List<String> programs = new ArrayList<>();
+    for (var each : attributes.entrySet()) {
+      if (each.getValue().isPrivileged()) {
+        programs.add(canonical + GuestFile.readable(each.getKey()));
+        each.setValue(each.getValue().withoutPrivileges());
+      }
+    }
+    if (!programs.isEmpty()) {
+      warnings.add("copied without setuid, setgid and capabilities: " + GuestFiles.some(programs));
+    }
   }
 
   /// Replaces a mount point in a copy by the copy of its file system. Follows no link, which would
@@ -242,19 +276,20 @@ final class GuestFileSystem {
       if (Files.isSymbolicLink(point)) {
         throw new IOException("the mount point is behind a symbolic link");
       }
-      parent = Files.createDirectories(point);
+      parent =
+          Files.createDirectories(
+              point,
+              PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
       point = parent.resolve(name);
     }
-    PosixFileAttributes before = Files.readAttributes(parent, PosixFileAttributes.class);
-    Files.setAttribute(parent, "unix:mode", 0700);
+    FileTime modified = Files.getLastModifiedTime(parent);
     try {
       if (Files.exists(point, LinkOption.NOFOLLOW_LINKS)) {
         Folders.delete(point);
       }
-      move(part, point);
+      Files.move(part, point);
     } finally {
-      Files.setLastModifiedTime(parent, before.lastModifiedTime());
-      Files.setPosixFilePermissions(parent, before.permissions());
+      Files.setLastModifiedTime(parent, modified);
     }
   }
 
@@ -278,16 +313,5 @@ final class GuestFileSystem {
       throw ApiException.usage("no such directory: " + parent, "create it first");
     }
     return parent;
-  }
-
-  /// Linux moves a directory only for a user who may write to it.
-  private static void move(Path from, Path to) throws IOException {
-    if (Files.isDirectory(from, LinkOption.NOFOLLOW_LINKS)) {
-      var mode = Files.getPosixFilePermissions(from);
-      Files.setAttribute(from, "unix:mode", 0700);
-      Files.setPosixFilePermissions(Files.move(from, to), mode);
-    } else {
-      Files.move(from, to);
-    }
   }
 }

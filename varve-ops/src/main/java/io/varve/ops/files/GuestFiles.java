@@ -5,6 +5,7 @@ import io.varve.api.ApiException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.NavigableMap;
 
 /// Reads one guest file system. Not thread-safe.
 ///
@@ -16,7 +17,26 @@ interface GuestFiles {
   /// @param file the copy; it may be missing if there are failures
   /// @param leftOut guest paths of devices, FIFOs and sockets
   /// @param failures a message for each file that could not be copied
-  record Copy(Path file, List<String> leftOut, List<String> failures) {}
+  /// @param attributes by raw path below `file`, which is empty or starts with a slash
+  record Copy(
+      Path file,
+      List<String> leftOut,
+      List<String> failures,
+      NavigableMap<String, GuestAttributes> attributes) {
+    /// @param name of the copy, for the message
+    void requireComplete(String name) throws IOException {
+      if (!failures.isEmpty()) {
+        throw new IOException(
+            "the copy %s is incomplete: %s%s"
+                .formatted(
+                    name,
+                    String.join("; ", failures),
+                    leftOut.isEmpty()
+                        ? ""
+                        : "; special files skipped: " + String.join(", ", leftOut)));
+      }
+    }
+  }
 
   /// @throws ApiException if there is no such file
   GuestFile find(String path) throws IOException;
@@ -27,8 +47,27 @@ interface GuestFiles {
   /// True if a directory has no entries. Does not fail because one of them is unreadable.
   boolean isEmpty(String directory) throws IOException;
 
-  /// Copies a file, link or directory into an empty directory, and continues after read errors.
-  Copy copy(String path, Path staging) throws IOException;
+  /// Copies a file, link or directory into an empty directory, and continues after read errors. The
+  /// result is a [PrivateCopy].
+  ///
+  /// @param owners also reads the attributes, if the file system [has them][#hasOwners]
+  Copy copy(String path, Path staging, boolean owners) throws IOException;
+
+  /// False if the file system has no Unix owners.
+  boolean hasOwners();
+
+  /// The failure for a file whose [GuestAttributes] cannot be read.
+  static String noAttributes(String top, String relative, String reason) {
+    return "%s: cannot read its owner and attributes (%s)"
+        .formatted(GuestTree.shown(top + GuestFile.readable(relative)), reason.strip());
+  }
+
+  /// Names the first of many files.
+  static String some(List<String> paths) {
+    int shown = Math.min(paths.size(), 20);
+    return String.join(", ", paths.subList(0, shown))
+        + (shown < paths.size() ? " and %d more".formatted(paths.size() - shown) : "");
+  }
 
   static ApiException missing(String path, String why) {
     return ApiException.usage(

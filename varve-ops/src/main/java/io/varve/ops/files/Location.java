@@ -31,9 +31,11 @@ record Location(Volume volume, VolumeOpener.Opened opened, String path) {
   }
 
   /// @param guestPath replaces this path in the result's messages
-  GuestFiles.Copy copy(String guestPath, Path staging) throws IOException {
+  GuestFiles.Copy copy(String guestPath, Path staging, boolean owners) throws IOException {
     GuestFiles.Copy copy =
-        opened.files().copy(GuestTree.shown(path), Files.createTempDirectory(staging, null));
+        opened
+            .files()
+            .copy(GuestTree.shown(path), Files.createTempDirectory(staging, null), owners);
     UnaryOperator<String> translate =
         text ->
             text.startsWith(path + "/") || text.startsWith(path + ":")
@@ -42,7 +44,8 @@ record Location(Volume volume, VolumeOpener.Opened opened, String path) {
     return new GuestFiles.Copy(
         copy.file(),
         copy.leftOut().stream().map(translate).toList(),
-        copy.failures().stream().map(translate).toList());
+        copy.failures().stream().map(translate).toList(),
+        copy.attributes());
   }
 
   /// The content of a small file, or the target of a link.
@@ -52,7 +55,7 @@ record Location(Volume volume, VolumeOpener.Opened opened, String path) {
       throw new IOException(path + " is not a small regular file");
     }
     try (Workspace space = new Workspace()) {
-      GuestFiles.Copy copy = copy(path, space.directory());
+      GuestFiles.Copy copy = copy(path, space.directory(), false);
       if (!copy.failures().isEmpty()) {
         throw new IOException(String.join("; ", copy.failures()));
       }

@@ -15,7 +15,11 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// One copy from [MountedFiles] to the host. It only creates new files, so it never writes through
 /// a symbolic link.
@@ -23,39 +27,52 @@ final class MountedCopy {
   private static final byte[] ZEROS = new byte[128 << 10];
 
   private final MountedFiles files;
-  private final boolean root;
+  private final @Nullable ApplianceAttributes reader;
+  private final UUID id = UUID.randomUUID();
+  private final NavigableMap<String, GuestAttributes> attributes = new TreeMap<>();
   private final byte[] buffer = new byte[ZEROS.length];
   private final Set<Long> directories = new HashSet<>();
   private final List<String> leftOut = new ArrayList<>();
   private final List<String> failures = new ArrayList<>();
 
-  /// @param root true if this process may change the owner of a file
-  MountedCopy(MountedFiles files, boolean root) {
+  /// @param reader null if the guest's owners are not wanted
+  MountedCopy(MountedFiles files, @Nullable ApplianceAttributes reader) {
     this.files = files;
-    this.root = root;
+    this.reader = reader;
   }
 
   /// @param path of `source` in the guest
   GuestFiles.Copy copy(Path source, String path, Path target) {
-    visit(source, path, target);
-    return new GuestFiles.Copy(target, leftOut, failures);
+    visit(source, path, "", target);
+    return new GuestFiles.Copy(target, leftOut, failures, attributes);
   }
 
-  private void visit(Path source, String path, Path target) {
+  /// @param relative the raw path of `source` below `top`
+  private void visit(Path source, String top, String relative, Path target) {
+    String path = top + GuestFile.readable(relative);
     try {
       GuestFile entry = files.entry(source);
       switch (entry.kind()) {
         case FILE -> copyFile(source, target);
-        case FOLDER -> copyDirectory(source, entry.inode(), path, target);
+        case FOLDER -> copyDirectory(source, entry.inode(), top, relative, target);
         case LINK -> Files.createSymbolicLink(target, files.linkTarget(source));
         default -> {
           leftOut.add(path);
           return;
         }
       }
-      copyAttributes(source, target);
+      copyTimeAndMode(source, target);
     } catch (IOException e) {
       failures.add(path + ": " + MountedFiles.reason(e));
+      return;
+    }
+    if (reader != null) {
+      try {
+        attributes.put(
+            relative, reader.read("/" + RawPaths.text(files.root().relativize(source)), id));
+      } catch (IOException e) {
+        failures.add(GuestFiles.noAttributes(top, relative, MountedFiles.reason(e)));
+      }
     }
   }
 
@@ -79,32 +96,26 @@ final class MountedCopy {
     }
   }
 
-  private void copyDirectory(Path source, long inode, String path, Path target) throws IOException {
+  private void copyDirectory(Path source, long inode, String top, String relative, Path target)
+      throws IOException {
     if (!directories.add(inode)) {
       throw new IOException("the directory has two parents; the file system is damaged");
     }
     Files.createDirectory(target);
     for (Path each : MountedFiles.children(source)) {
       Path name = source.relativize(each);
-      visit(each, path + "/" + name, target.resolve(name));
+      visit(each, top, relative + "/" + RawPaths.text(name), target.resolve(name));
     }
   }
 
-  /// Never copies the set-user-ID and set-group-ID bits. On NTFS the umask decides the mode,
-  /// because ntfs-3g shows 777 for every file.
-  private void copyAttributes(Path source, Path target) throws IOException {
+  /// On NTFS and FAT, every file would count as a program.
+  private void copyTimeAndMode(Path source, Path target) throws IOException {
     var from = Files.readAttributes(source, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
     if (!from.isSymbolicLink()) {
       Files.getFileAttributeView(target, BasicFileAttributeView.class)
           .setTimes(from.lastModifiedTime(), null, null);
-      if (!files.ntfs()) {
+      if (files.hasOwners()) {
         Files.setPosixFilePermissions(target, from.permissions());
-      }
-    }
-    if (root && !files.ntfs()) {
-      for (String id : List.of("unix:uid", "unix:gid")) {
-        Object value = Files.getAttribute(source, id, LinkOption.NOFOLLOW_LINKS);
-        Files.setAttribute(target, id, value, LinkOption.NOFOLLOW_LINKS);
       }
     }
   }

@@ -13,9 +13,13 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Reads a guest file system through a FUSE mount of ntfs-3g or libguestfs at `root`.
-record MountedFiles(Path root, boolean ntfs) implements GuestFiles {
+///
+/// @param attributes null if the file system has no Unix owners
+record MountedFiles(Path root, boolean ntfs, ApplianceAttributes.@Nullable Source attributes)
+    implements GuestFiles {
   private static final int MAX_LINKS = 40;
 
   @Override
@@ -52,9 +56,17 @@ record MountedFiles(Path root, boolean ntfs) implements GuestFiles {
   }
 
   @Override
-  public Copy copy(String path, Path staging) throws IOException {
-    return new MountedCopy(this, number(staging, "unix:uid") == 0)
-        .copy(locate(path), path.replaceFirst("/+$", ""), staging.resolve("copy"));
+  public Copy copy(String path, Path staging, boolean owners) throws IOException {
+    Copy copy =
+        new MountedCopy(this, owners && attributes != null ? attributes.open() : null)
+            .copy(locate(path), path.replaceFirst("/+$", ""), staging.resolve("copy"));
+    PrivateCopy.restrict(staging);
+    return copy;
+  }
+
+  @Override
+  public boolean hasOwners() {
+    return attributes != null;
   }
 
   private static IOException unreadable(String path, IOException cause) {
@@ -122,7 +134,8 @@ record MountedFiles(Path root, boolean ntfs) implements GuestFiles {
         GuestFile.raw(String.valueOf(file.getFileName())),
         kind,
         size,
-        Files.getLastModifiedTime(file, LinkOption.NOFOLLOW_LINKS).toInstant());
+        Files.getLastModifiedTime(file, LinkOption.NOFOLLOW_LINKS).toInstant(),
+        null);
   }
 
   private static long number(Path file, String attribute) throws IOException {

@@ -43,6 +43,8 @@ final class VolumeOpener implements Closeable {
   private final Map<Volume, IOException> mountFailures = new HashMap<>();
   private @Nullable Appliance appliance;
   private @Nullable IOException launchFailure;
+  private final Map<Volume, ApplianceAttributes> attributes = new HashMap<>();
+  private @Nullable Appliance attributeAppliance;
 
   /// @param environment provides `PATH` and `LIBGUESTFS_BACKEND_SETTINGS`
   VolumeOpener(GuestDisks disks, VolumeChoice choice, Map<String, String> environment)
@@ -168,7 +170,7 @@ final class VolumeOpener implements Closeable {
     Path root = space.files();
     // With ro, ntfs-3g also accepts a volume that Windows left dirty or hibernated.
     space.mount(root, ntfs3g, "-o", "ro,no_detach,nodev,nosuid,noexec", file, root);
-    GuestFiles files = new MountedFiles(root, true);
+    GuestFiles files = new MountedFiles(root, true, null);
     try {
       return NtfsLog.isClean(root)
           ? new Opened(files, JournalState.CLEAN)
@@ -192,11 +194,8 @@ final class VolumeOpener implements Closeable {
       throw launchFailure;
     }
     if (appliance == null) {
-      Tool guestfish = require("guestfish", "guestfish libguestfs-xfs");
-      List<GuestDisks.Disk> needed =
-          volumes.stream().filter(Volume::needsAppliance).map(Volume::disk).distinct().toList();
       try {
-        Appliance started = Appliance.launch(guestfish, environment, workspace(), needed);
+        Appliance started = launch();
         if (hasLvm()) {
           volumes.addAll(started.logicalVolumes());
         }
@@ -209,6 +208,24 @@ final class VolumeOpener implements Closeable {
     return appliance;
   }
 
+  private Appliance launch() throws IOException {
+    Tool guestfish = require("guestfish", "guestfish libguestfs-xfs");
+    List<GuestDisks.Disk> needed =
+        volumes.stream().filter(Volume::needsAppliance).map(Volume::disk).distinct().toList();
+    return Appliance.launch(guestfish, environment, workspace(), needed);
+  }
+
+  /// Uses a second appliance, because the first takes no commands while it serves files.
+  private ApplianceAttributes attributes(Volume volume) throws IOException {
+    if (attributeAppliance == null) {
+      attributeAppliance = launch();
+    }
+    if (!attributes.containsKey(volume)) {
+      attributes.put(volume, attributeAppliance.mountForAttributes(volume));
+    }
+    return Objects.requireNonNull(attributes.get(volume));
+  }
+
   /// The appliance takes no commands while it serves files, so this mounts every volume that a path
   /// may lead to.
   private void mountInAppliance(Volume wanted) throws IOException {
@@ -217,7 +234,7 @@ final class VolumeOpener implements Closeable {
     for (Volume each : choice.isDefault() ? volumes : List.of(wanted)) {
       if (each.isReadable() && each.needsAppliance()) {
         try {
-          mounted.put(each, running.mount(each));
+          mounted.put(each, running.mount(each, () -> attributes(each)));
         } catch (IOException e) {
           mountFailures.put(each, e);
         }

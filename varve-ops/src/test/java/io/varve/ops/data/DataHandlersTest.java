@@ -165,7 +165,7 @@ class DataHandlersTest {
                 bed.call(
                     OPERATOR,
                     FileOperations.COPY,
-                    new CopyFiles("p", "a", "old", "/", null, null, file)));
+                    new CopyFiles("p", "a", "old", "/", null, null, file, false)));
 
     assertThat(forbidden).map(OpsBed::refusal).containsOnly("forbidden");
   }

@@ -162,7 +162,7 @@ class SnapshotVolumesIT {
     JsonNode result = copy("/etc/link/.", "--volume=vg/root");
     assertThat(out.resolve("hosts")).hasContent("in the XFS log");
     assertThat(Files.readAttributes(out.resolve("hosts"), "unix:mode,uid,gid"))
-        .isEqualTo(Map.of("mode", 0100640, "uid", 1000, "gid", 1001));
+        .isEqualTo(Map.of("mode", 0100600, "uid", 0, "gid", 0));
     assertThat(out.resolve("sparse")).hasSize(1_000_000);
     assertThat(Files.readSymbolicLink(out.resolve("link"))).hasToString("/etc");
     assertThat(result.path("leftOut").toString()).contains("/pipe");
