@@ -44,11 +44,12 @@ final class Checks {
       <domain type='%s'>
         <name>%s</name>
         <memory unit='MiB'>64</memory>
+        <iothreads>1</iothreads>
         <os><type arch='x86_64' machine='q35'>hvm</type></os>
         <features><acpi/></features>
         <devices>
           <disk type='file' device='disk'>
-            <driver name='qemu' type='qcow2'/>
+            <driver name='qemu' type='qcow2' iothread='1'/>
             <source file='%s'/>
             <target dev='vda' bus='virtio'/>
           </disk>
@@ -112,7 +113,8 @@ final class Checks {
         new Check("clone", this::cloneVm),
         new Check("boot-test", this::bootTest),
         new Check("backup", this::backUp),
-        new Check("restore", this::restore));
+        new Check("restore", this::restore),
+        new Check("direct", this::backUpDirectly));
   }
 
   /// What the current check is waiting for.
@@ -121,22 +123,27 @@ final class Checks {
   }
 
   private String start() throws IOException {
-    Path raw = Files.write(workspace.resolve("guest.raw"), GuestDisk.create());
-    Path image = workspace.resolve("guest.qcow2");
     varve("pool", "create", POOL, pool().toString());
     // In a pool without upkeep, the delete would warn that nothing runs its postponed merge.
     varve("upkeep", POOL);
+    startGuest(vm);
+    return "the guest booted and writes numbered blocks";
+  }
+
+  /// Defines and starts a domain on a new image outside the pool.
+  private void startGuest(String domain) throws IOException {
+    Path raw = Files.write(workspace.resolve("guest.raw"), GuestDisk.create());
+    Path image = workspace.resolve(domain + ".qcow2");
     varve("disk", "import", POOL + "/source", raw.toString());
     varve("disk", "export", POOL + "/source", image.toString(), "--format", "qcow2");
     varve("disk", "delete", POOL + "/source", "--with-snapshots");
     String file =
         image.toString().replace("&", "&amp;").replace("<", "&lt;").replace("'", "&apos;");
     Path definition = workspace.resolve("guest.xml");
-    Files.writeString(definition, DOMAIN.formatted(accelerator.domainType(), vm, file));
+    Files.writeString(definition, DOMAIN.formatted(accelerator.domainType(), domain, file));
     virsh("define", definition.toString());
-    virsh("start", vm);
-    awaitBlocks(vm, FEW);
-    return "the guest booted and writes numbered blocks";
+    virsh("start", domain);
+    awaitBlocks(domain, FEW);
   }
 
   private String adopt() throws IOException {
@@ -245,6 +252,31 @@ final class Checks {
         "--start");
     requireBootedFrom(restored, backedUp);
     return "the restored guest booted from block " + backedUp.last();
+  }
+
+  /// Only here does QEMU itself serve the data, to a backup job of libvirt.
+  private String backUpDirectly() throws IOException {
+    String direct = vm + "-direct";
+    String copy = direct + "-copy";
+    String repository = "repo::" + REPOSITORY;
+    startGuest(direct);
+    int before = GuestDisk.INITIAL + blocksWritten(direct);
+    varve(
+        "vm",
+        "protect",
+        virsh.uri() + "#" + direct,
+        "--direct",
+        "--pool",
+        POOL,
+        "--keep",
+        "1d",
+        "--to",
+        repository);
+    awaitBlocks(direct, FEW);
+    virsh("destroy", direct);
+    varve("vm", "restore", repository + "/" + direct, "--pool", POOL, "--as", copy, "--disks-only");
+    return "read block %d in place; the guest kept writing"
+        .formatted(verifySince(POOL + "/" + copy, before).last());
   }
 
   private Snapshot takeSnapshot() throws IOException {

@@ -95,7 +95,7 @@ class SelfTestIT {
             .forEach(check -> checks.put(check.name(), check.body()));
         Cli varve = new Cli(workspace.resolve("home"));
         failSnapshots(workspace, varve);
-        failCopies(workspace, varve);
+        failCopies(workspace, varve, virsh);
       }
     }
   }
@@ -129,7 +129,7 @@ class SelfTestIT {
     passes("revert");
   }
 
-  private void failCopies(Workspace workspace, Cli varve) throws Exception {
+  private void failCopies(Workspace workspace, Cli varve, Virsh virsh) throws Exception {
     String vm = workspace.name();
     String clone = vm + "-clone";
     Fault damagedClone =
@@ -157,6 +157,12 @@ class SelfTestIT {
     Fault otherState =
         (terminal, _) -> real(terminal, "vm clone %s@s1 %<s-restored --start --json".formatted(vm));
     fails("restore", "vm restore", otherState, "booted from block");
+    Fault stopsGuest =
+        (terminal, line) -> {
+          virsh.must("destroy", vm + "-direct");
+          return doNothing(terminal, line);
+        };
+    fails("direct", "vm protect", stopsGuest, "domblkstat");
   }
 
   /// One host serves all cases, because libvirt takes long to probe QEMU.
@@ -188,7 +194,7 @@ class SelfTestIT {
 
       String passed = host.sh("umask 077; " + VARVE + " self-test --accel tcg --json");
       JsonNode report = JsonMapper.shared().readTree(passed);
-      assertThat(results(report)).hasSize(11).containsOnly("passed");
+      assertThat(results(report)).hasSize(12).containsOnly("passed");
       assertThat(report.at("/host/qemuUser").asString()).isEqualTo("another user");
       assertThat(report.get("host").toString()).doesNotContain("unknown");
       assertThat(passed).doesNotContain("/", "payroll", "varve-self-test");
