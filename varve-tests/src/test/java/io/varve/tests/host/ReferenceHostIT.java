@@ -28,9 +28,9 @@ import tools.jackson.databind.json.JsonMapper;
 /// Drive `a` has the nights of eight and four days ago, and `b`, which is connected, also last
 /// night's. The guests have written since.
 ///
-/// A run has one loss, which `-Dvarve.variation` selects; the release tier has all. With
-/// `-Dvarve.loss=NAME` it has that one. The variation also selects direct backups or mirrors,
-/// unless `-Dvarve.direct` does. `-Dvarve.nights=30` adds earlier nights.
+/// A run loses the whole host; the release tier has all losses, and `-Dvarve.loss=NAME` selects
+/// one. `-Dvarve.variation` selects direct backups or mirrors, unless `-Dvarve.direct` does.
+/// `-Dvarve.nights=30` adds earlier nights.
 @Tag("libvirt")
 @Tag("essential")
 class ReferenceHostIT {
@@ -67,9 +67,7 @@ class ReferenceHostIT {
     if (named != null) {
       return Stream.of(Loss.valueOf(named));
     }
-    return Effort.isExhaustive()
-        ? Stream.of(Loss.values())
-        : Stream.of(Loss.values()[Math.floorMod(Effort.variation(), Loss.values().length)]);
+    return Effort.isExhaustive() ? Stream.of(Loss.values()) : Stream.of(Loss.WHOLE_HOST);
   }
 
   @ParameterizedTest
