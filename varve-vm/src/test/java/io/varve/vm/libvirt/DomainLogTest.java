@@ -31,6 +31,18 @@ class DomainLogTest {
   }
 
   @Test
+  void theQemuVersionIsThatOfTheLastStart() throws IOException {
+    String start =
+        START.replace("9.0.0", "9.0.0, package: 4 (Debian), qemu version: %s, kernel: 6.1.0");
+    DomainLog log = new DomainLog(Files.writeString(folder.resolve("log"), SAVE));
+    assertThat(log.qemuVersion()).isZero();
+
+    Files.writeString(
+        log.file(), start.formatted("10.0.2") + start.formatted("7.2.22Debian 1:7.2"));
+    assertThat(log.qemuVersion()).isEqualTo(7_002_022);
+  }
+
+  @Test
   void aRestoreSupersedesOnlyTheSaveBeforeIt() throws IOException {
     DomainLog log = new DomainLog(Files.writeString(folder.resolve("log"), SAVE));
 
