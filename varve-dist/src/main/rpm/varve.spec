@@ -18,7 +18,10 @@ License: Apache-2.0
 # The bundled runtime must not provide its libraries to other packages.
 AutoReqProv: no
 Requires: bash, coreutils, glibc >= 2.17
-Recommends: e2fsprogs, fuse3, guestfs-tools, libguestfs, libguestfs-xfs, libnbd, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients, restic
+# The watchdog of a direct backup runs virsh, and the scripts label the hook with semanage.
+Requires: (libvirt-client >= 9.0 if libvirt-daemon-driver-qemu)
+Requires: (policycoreutils-python-utils if selinux-policy)
+Recommends: e2fsprogs, fuse3, guestfs-tools, libguestfs, libguestfs-xfs, libnbd, libvirt-client, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients, restic
 Suggests: cockpit, etcd, libvirt-daemon-kvm, qemu-img
 
 %description

@@ -52,6 +52,13 @@ class PackageFormatsIT {
   }
 
   @Test
+  void theRpmRequiresVirshOnAHostWithLibvirt() throws Exception {
+    PackageHost.requireTool("rpmbuild");
+    assertThat(host.run("rpm --dbpath \"$PWD/rpm-db\" -qp --requires packages/*.rpm", false))
+        .contains("(libvirt-client >= 9.0 if libvirt-daemon-driver-qemu)");
+  }
+
+  @Test
   void lintianFindsNoError() throws Exception {
     PackageHost.requireTool("lintian");
     String found = host.run("lintian --no-cfg --fail-on none packages/*.deb", true);
