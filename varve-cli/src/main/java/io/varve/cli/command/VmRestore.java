@@ -421,7 +421,7 @@ final class VmRestore extends Action {
     lines.addAll(session.table(table, "  "));
     lines.addAll(RevertText.images(vm.images(), !dryRun));
     List<String> extras = new ArrayList<>(List.of(Count.of(vm.snapshots().size(), "snapshot")));
-    if (vm.files().contains("uefi-vars")) {
+    if (vm.files().stream().anyMatch(file -> file.startsWith("uefi"))) {
       extras.add("UEFI variables");
     }
     if (vm.files().stream().anyMatch(file -> file.startsWith("tpm"))) {

@@ -10,14 +10,23 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param path a file, or the directory of the TPM's files; null if the state is not in local files
 /// @param directory true if `path` is a directory
-public record FirmwareStore(Kind kind, @Nullable Path path, boolean directory) {
-  /// The [VmFile#name] of the UEFI variables.
+/// @param fileName the [VmFile#name] of `path` if that is a file
+public record FirmwareStore(Kind kind, @Nullable Path path, boolean directory, String fileName) {
+  /// The [VmFile#name] of UEFI variables in flash memory.
   public static final String VARIABLES = "uefi-vars";
+
+  /// The [VmFile#name] of UEFI variables in the JSON file of QEMU's `uefi-vars` device. A firmware
+  /// can use only one of the two forms.
+  public static final String VARSTORE = "uefi-varstore";
 
   /// The [VmFile#name] of a TPM state that swtpm keeps in one file instead of a directory.
   public static final String TPM_FILE = "tpm-file";
 
   private static final String TPM_PREFIX = "tpm-";
+
+  public FirmwareStore(Kind kind, @Nullable Path path, boolean directory) {
+    this(kind, path, directory, kind == Kind.UEFI ? VARIABLES : TPM_FILE);
+  }
 
   public enum Kind {
     UEFI("UEFI variables"),
@@ -36,7 +45,9 @@ public record FirmwareStore(Kind kind, @Nullable Path path, boolean directory) {
 
     /// True if the file with this [VmFile#name] is state of this kind.
     public boolean includes(String name) {
-      return this == UEFI ? name.equals(VARIABLES) : name.startsWith("tpm");
+      return this == UEFI
+          ? name.equals(VARIABLES) || name.equals(VARSTORE)
+          : name.startsWith("tpm");
     }
   }
 
@@ -50,8 +61,6 @@ public record FirmwareStore(Kind kind, @Nullable Path path, boolean directory) {
           ? Optional.of(path.resolve(name.substring(TPM_PREFIX.length())))
           : Optional.empty();
     }
-    return name.equals(kind == Kind.UEFI ? VARIABLES : TPM_FILE)
-        ? Optional.of(path)
-        : Optional.empty();
+    return name.equals(fileName) ? Optional.of(path) : Optional.empty();
   }
 }

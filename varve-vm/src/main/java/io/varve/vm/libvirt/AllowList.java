@@ -100,6 +100,7 @@ final class AllowList {
       os/firmware -
       os/loader -
       os/nvram -
+      os/varstore -
       os/boot dev
       os/bootmenu enable timeout
       os/bios useserial rebootTimeout
@@ -160,7 +161,7 @@ final class AllowList {
         rerror_policy queues queue_size iothread ioeventfd event_idx discard_no_unref iommu packed
       devices/disk/driver/metadata_cache
       devices/disk/driver/metadata_cache/max_size unit #
-      devices/disk/target dev bus tray removable rotation_rate
+      devices/disk/target dev bus tray removable rotation_rate dpofua
       devices/disk/readonly
       devices/disk/serial #
       devices/disk/wwn #
@@ -172,6 +173,7 @@ final class AllowList {
       devices/disk/iotune/* #
       devices/controller type index model ports vectors
       devices/controller/model name
+      devices/controller/serial #
       devices/controller/target chassis chassisNr port busNr index hotplug
       devices/controller/master startport
       devices/controller/driver queues iothread iommu packed
@@ -216,7 +218,8 @@ final class AllowList {
       devices/graphics/filetransfer enable
       devices/graphics/gl enable!no
       devices/video
-      devices/video/model type ram vram vram64 vgamem heads primary
+      devices/video/model type ram vram vram64 vgamem heads primary edid
+        device=virtio-(vga|gpu)
       devices/video/model/resolution x y
       devices/video/model/acceleration accel3d!no accel2d
       devices/sound model
@@ -241,7 +244,7 @@ final class AllowList {
       devices/tpm/backend/profile -
       devices/panic model
       devices/iommu model
-      devices/iommu/driver intremap caching_mode eim iotlb aw_bits
+      devices/iommu/driver intremap caching_mode eim iotlb aw_bits xtsup passthrough
       devices/memory model!dimm
       devices/memory/target
       devices/memory/target/size unit #

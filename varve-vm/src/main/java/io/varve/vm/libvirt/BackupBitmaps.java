@@ -20,10 +20,6 @@ import org.jspecify.annotations.Nullable;
 /// after it, so no write falls between the two. The previous one records until the next reading,
 /// which keeps its token valid if this reading fails.
 final class BackupBitmaps {
-
-  /// Older versions revert an internal snapshot within the same QEMU, which a bitmap misses.
-  private static final long RESTARTS_ON_REVERT = 8_000_000;
-
   /// The suffixes of an image's top node. libvirt may omit the format node of a raw image.
   private static final List<String> TOP_NODES = List.of("format", "slice-sto", "storage");
 
@@ -90,9 +86,6 @@ final class BackupBitmaps {
     if (live.disks().stream()
         .noneMatch(disk -> disk.writable() && sizes.containsKey(disk.device()))) {
       return Plan.NONE;
-    }
-    if (caller.answer(() -> domain.connection().libraryVersion()) < RESTARTS_ON_REVERT) {
-      return Plan.without("bitmaps need libvirt 8.0");
     }
     List<DirtyBitmaps.Node> all = qemu.nodes();
     Map<String, DirtyBitmaps.Node> tracked = new LinkedHashMap<>();

@@ -25,7 +25,7 @@ record BlockGraph(Definition domain, DefinedDisk disk) {
   private static final Pattern NODE_NAME =
       Pattern.compile("libvirt-(\\d+-(format|storage|slice)|CoR-)");
 
-  /// The children of these elements in libvirt 11.3's schema, with `@` before attributes.
+  /// The children of these elements in libvirt 12.8's schema, with `@` before attributes.
   private static final Map<String, Set<String>> KNOWN =
       Map.of(
           "disk",
@@ -40,7 +40,7 @@ record BlockGraph(Definition domain, DefinedDisk disk) {
               """
               @name @type @ats @cache @copy_on_read @detect_zeroes @discard @discard_no_unref
               @error_policy @event_idx @io @ioeventfd @iommu @iothread @packed @page_per_vq
-              @queue_size @queues @rerror_policy iothreads metadata_cache
+              @queue_size @queues @rerror_policy iothreads metadata_cache statistics
               """),
           "source",
           names(

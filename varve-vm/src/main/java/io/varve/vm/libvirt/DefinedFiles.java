@@ -28,7 +28,8 @@ final class DefinedFiles {
   static List<FirmwareStore> stores(Element domain, Defaults defaults) throws LibvirtException {
     List<FirmwareStore> stores = new ArrayList<>();
     if (hasVariables(domain)) {
-      stores.add(new FirmwareStore(Kind.UEFI, variables(domain, defaults), false));
+      stores.add(
+          new FirmwareStore(Kind.UEFI, variables(domain, defaults), false, variablesName(domain)));
     }
     for (Element backend : emulatedTpms(domain)) {
       Element source = Xml.child(backend, "source").orElse(null);
@@ -58,8 +59,7 @@ final class DefinedFiles {
       if (store.directory()) {
         files.addAll(TpmState.in(path));
       } else if (Files.isRegularFile(path) || !(Files.exists(path) || Files.notExists(path))) {
-        String name = store.kind() == Kind.UEFI ? FirmwareStore.VARIABLES : FirmwareStore.TPM_FILE;
-        files.add(new VmFile(name, path));
+        files.add(new VmFile(store.fileName(), path));
       }
     }
     return files;
@@ -72,7 +72,7 @@ final class DefinedFiles {
         .toList();
   }
 
-  /// False for BIOS, and for UEFI firmware that is stateless or in ROM.
+  /// False for BIOS, and for UEFI firmware that is stateless, or in ROM without a varstore.
   static boolean hasVariables(Element domain) {
     Element os = Xml.child(domain, "os").orElse(null);
     if (os == null) {
@@ -82,14 +82,26 @@ final class DefinedFiles {
     String type = loader.map(each -> each.getAttribute("type")).orElse("");
     return loader.filter(each -> each.getAttribute("stateless").equals("yes")).isEmpty()
         && (Xml.child(os, "nvram").isPresent()
+            || varstore(domain).isPresent()
             || type.equals("pflash")
             || (type.isEmpty() && os.getAttribute("firmware").equals("efi")));
+  }
+
+  /// The alternative to `<nvram>` since libvirt 12.1, which gives it a path when it is defined.
+  static Optional<Element> varstore(Element domain) {
+    return Xml.descendants(domain, "os", "varstore").stream().findFirst();
+  }
+
+  /// The [VmFile#name] of the variables that this domain can use.
+  static String variablesName(Element domain) {
+    return varstore(domain).isPresent() ? FirmwareStore.VARSTORE : FirmwareStore.VARIABLES;
   }
 
   /// True if libvirt selects the file of the variables at each start, as it does before 9.2 for
   /// `<os firmware='efi'>`.
   static boolean hasUnnamedVariables(Element domain) {
     return hasVariables(domain)
+        && varstore(domain).isEmpty()
         && writableLoader(domain).isEmpty()
         && Xml.descendants(domain, "os", "nvram").stream()
             .allMatch(nvram -> Xml.children(nvram).isEmpty() && nvram.getTextContent().isBlank());
@@ -104,6 +116,10 @@ final class DefinedFiles {
   /// Null for variables on a block device or a network disk.
   private static @Nullable Path variables(Element domain, Defaults defaults)
       throws LibvirtException {
+    Optional<Element> varstore = varstore(domain);
+    if (varstore.isPresent()) {
+      return absolute(varstore.get().getAttribute("path"));
+    }
     if (hasUnnamedVariables(domain)) {
       return defaults.folders().variables(text(domain, "name"));
     }

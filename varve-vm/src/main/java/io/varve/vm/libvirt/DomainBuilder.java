@@ -377,22 +377,33 @@ final class DomainBuilder {
     keepsFirmware = false;
     for (Element os : Xml.children(built.root(), "os")) {
       os.removeAttribute("firmware");
-      List.of("firmware", "loader", "nvram").forEach(name -> Xml.remove(os, name));
+      Firmware.ELEMENTS.forEach(name -> Xml.remove(os, name));
     }
   }
 
-  /// Where a domain that is defined again had its UEFI variables.
-  Optional<Path> formerVariables(StateFolders folders) throws LibvirtException {
+  /// Where the UEFI variables belong: in the file that the domain has, or had if it is defined
+  /// again, or else in the one that libvirt would choose.
+  ///
+  /// @param own the state of the domain that exists now, if any
+  Path variablesTarget(List<FirmwareStore> own, StateFolders folders, String name)
+      throws LibvirtException {
+    String variables = DefinedFiles.variablesName(original);
     List<VmFile> former = vm.formerFiles();
-    if (former == null) {
-      return Optional.empty();
-    }
     List<FirmwareStore> defined =
-        vm.trusted() ? DefinedFiles.stores(built.root(), () -> folders) : List.of();
+        former != null && vm.trusted()
+            ? DefinedFiles.stores(built.root(), () -> folders)
+            : List.of();
     return Stream.concat(
-            former.stream().filter(file -> Kind.UEFI.includes(file.name())).map(VmFile::file),
-            defined.stream().flatMap(store -> store.placeOf(FirmwareStore.VARIABLES).stream()))
-        .findFirst();
+            Stream.concat(
+                    DefinedFiles.in(own).stream(), Stream.ofNullable(former).flatMap(List::stream))
+                .filter(file -> file.name().equals(variables))
+                .map(VmFile::file),
+            defined.stream().flatMap(store -> store.placeOf(variables).stream()))
+        .findFirst()
+        .orElse(
+            variables.equals(FirmwareStore.VARSTORE)
+                ? folders.varstore(name)
+                : folders.variables(name));
   }
 
   boolean mayOverwrite(Path file) {
@@ -407,7 +418,9 @@ final class DomainBuilder {
   /// @param qcow2 false if this host's libvirt would open qcow2 variables as a raw file
   void firmware(List<FirmwareDescriptor> installed, Path target, boolean qcow2) throws IOException {
     Optional<VmFile> saved =
-        unplaced.stream().filter(file -> Kind.UEFI.includes(file.name())).findFirst();
+        unplaced.stream()
+            .filter(file -> file.name().equals(DefinedFiles.variablesName(original)))
+            .findFirst();
     Path variables =
         saved.map(VmFile::file).orElse(vm.replace() && Files.exists(target) ? target : null);
     Firmware firmware =
@@ -422,6 +435,13 @@ final class DomainBuilder {
         : firmware.choose(original, built.root(), variables))) {
       return;
     }
+    saved.ifPresent(unplaced::remove);
+    Optional<Element> varstore = DefinedFiles.varstore(built.root());
+    if (varstore.isPresent()) {
+      varstore.get().setAttribute("path", target.toString());
+      saved.ifPresent(file -> copies.put(target, new Copy(file.file(), false)));
+      return;
+    }
     Element nvram = Xml.descendants(built.root(), "os", "nvram").getFirst();
     if (!qcow2) {
       nvram.removeAttribute("format");
@@ -434,7 +454,6 @@ final class DomainBuilder {
             : target;
     nvram.removeAttribute("type");
     nvram.setTextContent(file.toString());
-    saved.ifPresent(unplaced::remove);
     if (variables != null && (saved.isPresent() || converted)) {
       copies.put(file, new Copy(variables, asQcow2));
     }

@@ -115,20 +115,21 @@ final class DomainCopy {
             "Give the VM a read-only loader and a separate nvram file with virsh edit.");
       }
     }
-    if (DefinedFiles.hasVariables(domain) && Xml.child(os, "varstore").isEmpty()) {
+    if (DefinedFiles.hasVariables(domain)) {
       variables(os);
-    }
-    for (Element store : Xml.children(os, "varstore")) {
-      store.removeAttribute("path");
-      edits.changed("UEFI variables", "reset to the firmware's defaults");
     }
   }
 
   /// Without a path, libvirt creates a file from the firmware's template.
   private void variables(Element os) {
+    String name = DefinedFiles.variablesName(domain);
     Optional<VmFile> own =
-        copy.files().stream().filter(file -> file.name().equals("uefi-vars")).findFirst();
-    if (own.isPresent() && Xml.child(os, "nvram").isEmpty()) {
+        copy.files().stream().filter(file -> file.name().equals(name)).findFirst();
+    Element varstore = DefinedFiles.varstore(domain).orElse(null);
+    if (varstore != null) {
+      varstore.removeAttribute("path");
+      own.ifPresent(file -> varstore.setAttribute("path", file.file().toString()));
+    } else if (own.isPresent() && Xml.child(os, "nvram").isEmpty()) {
       Xml.add(os, "nvram");
     }
     for (Element nvram : Xml.children(os, "nvram")) {

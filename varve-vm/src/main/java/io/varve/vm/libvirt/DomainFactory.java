@@ -10,7 +10,6 @@ import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
-import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmImages;
 import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
@@ -35,9 +34,6 @@ import org.w3c.dom.Element;
 /// Defines and starts the domain of one address.
 final class DomainFactory implements VmFactory {
   private static final List<String> ERROR_POLICIES = List.of("error_policy", "rerror_policy");
-
-  /// The first version of libvirt that supports UEFI variables in qcow2.
-  private static final long QCOW2_VARIABLES = 9_002_000;
 
   /// Opens a connection to the daemon.
   interface Connector {
@@ -323,10 +319,7 @@ final class DomainFactory implements VmFactory {
     try (LibvirtConnection connection = connector.open()) {
       Optional<HostAdaptation> host = daemon.answer(() -> adapt(connection, builder, vm));
       StateFolders folders = daemon.answer(() -> StateFolders.of(address.uri(), connection));
-      builder.firmware(
-          FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS),
-          test.variables(),
-          daemon.answer(connection::libraryVersion) >= QCOW2_VARIABLES);
+      firmware(builder, test.variables(), daemon.answer(connection::libraryVersion));
       builder.tpm(folders, test.uuid().toString());
       if (host.isPresent()) {
         // The test removes the displays, which a restore needs too.
@@ -430,14 +423,7 @@ final class DomainFactory implements VmFactory {
         existing.isEmpty()
             ? List.of()
             : DefinedFiles.stores(existing.get().definition().root(), () -> folders);
-    builder.firmware(
-        FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS),
-        DefinedFiles.in(own).stream()
-            .filter(file -> file.name().equals(FirmwareStore.VARIABLES))
-            .map(VmFile::file)
-            .findFirst()
-            .orElse(builder.formerVariables(folders).orElse(folders.variables(name))),
-        connection.libraryVersion() >= QCOW2_VARIABLES);
+    firmware(builder, builder.variablesTarget(own, folders, name), connection.libraryVersion());
     builder.tpm(folders, uuid);
     if (host.isPresent()) {
       host.get().verify();
@@ -455,6 +441,12 @@ final class DomainFactory implements VmFactory {
     }
     requirePlaces(builder, folders, existing.isPresent());
     return builder;
+  }
+
+  private static void firmware(DomainBuilder builder, Path target, long version)
+      throws IOException {
+    builder.firmware(
+        FirmwareDescriptor.usableBy(version), target, version >= LibvirtVersion.QCOW2_VARIABLES);
   }
 
   /// Empty unless the definition may come from another host.

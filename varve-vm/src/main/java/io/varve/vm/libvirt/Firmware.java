@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -21,6 +22,9 @@ import org.w3c.dom.Element;
 /// @param installed in order of preference
 /// @param changes receives what differs from the definition
 record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes) {
+  /// The children of `os` that describe the firmware.
+  static final List<String> ELEMENTS = List.of("firmware", "loader", "nvram", "varstore");
+
   /// Adds the firmware of `original` to `domain`, without the path of its variables.
   ///
   /// @param variables the UEFI variables that the domain should get, if any
@@ -31,6 +35,7 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
     String path = loader.map(each -> each.getTextContent().strip()).orElse("");
     boolean uefi =
         before.filter(os -> os.getAttribute("firmware").equals("efi")).isPresent()
+            || DefinedFiles.varstore(original).isPresent()
             || loader.filter(each -> each.getAttribute("type").equals("pflash")).isPresent();
     if (!uefi) {
       if (!path.isEmpty()) {
@@ -63,15 +68,21 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
   /// The firmware that `os` names if it can use the variables, or else another one that can.
   Optional<FirmwareDescriptor> select(Element os, @Nullable Path variables) throws IOException {
     String path = Xml.child(os, "loader").map(each -> each.getTextContent().strip()).orElse("");
+    Optional<Element> varstore = Xml.child(os, "varstore");
+    if (varstore.isPresent()) {
+      return selectForVarstore(os, path, varstore.get().getAttribute("template"));
+    }
+    List<FirmwareDescriptor> flash =
+        installed.stream().filter(each -> !each.hasVarstore()).toList();
     List<FirmwareDescriptor> candidates =
         new ArrayList<>(
-            installed.stream().filter(each -> each.code().toString().equals(path)).toList());
+            flash.stream().filter(each -> each.code().toString().equals(path)).toList());
     if (variables == null) {
       return candidates.stream().findFirst();
     }
     Element type = Xml.child(os, "type").orElse(os);
     Optional<Boolean> secure = secureBoot(os);
-    installed.stream()
+    flash.stream()
         .filter(each -> each.supports(type.getAttribute("arch"), type.getAttribute("machine")))
         .filter(each -> secure.orElse(each.secure()) == each.secure())
         .forEach(candidates::add);
@@ -83,6 +94,18 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
     return Optional.empty();
   }
 
+  /// QEMU keeps these variables, so they fit every build. Descriptors with the same code differ in
+  /// the keys that their templates have.
+  private Optional<FirmwareDescriptor> selectForVarstore(Element os, String code, String template) {
+    Element type = Xml.child(os, "type").orElse(os);
+    return installed.stream()
+        .filter(FirmwareDescriptor::hasVarstore)
+        .filter(each -> each.supports(type.getAttribute("arch"), type.getAttribute("machine")))
+        .min(
+            Comparator.comparing((FirmwareDescriptor each) -> !each.code().toString().equals(code))
+                .thenComparing(each -> !each.template().toString().equals(template)));
+  }
+
   /// Makes a trusted definition name the format of its variables if it leaves the firmware to
   /// libvirt, which could otherwise select one that expects the other format.
   ///
@@ -90,6 +113,9 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
   boolean keep(Element domain, @Nullable Path variables) throws IOException {
     if (!DefinedFiles.hasVariables(domain)) {
       return false;
+    }
+    if (DefinedFiles.varstore(domain).isPresent()) {
+      return true;
     }
     Element os = Xml.child(domain, "os").orElseThrow();
     if (variables != null
@@ -130,9 +156,14 @@ record Firmware(List<FirmwareDescriptor> installed, List<VmCloneChange> changes)
 
   static void use(FirmwareDescriptor firmware, Element os, Element domain) {
     Element loader = Xml.add(os, "loader");
+    loader.setTextContent(firmware.code().toString());
+    if (firmware.hasVarstore()) {
+      loader.setAttribute("type", "rom");
+      Xml.add(os, "varstore").setAttribute("template", firmware.template().toString());
+      return;
+    }
     loader.setAttribute("type", "pflash");
     loader.setAttribute("readonly", "yes");
-    loader.setTextContent(firmware.code().toString());
     Element nvram = Xml.add(os, "nvram");
     nvram.setAttribute("template", firmware.template().toString());
     if (!firmware.format().equals("raw")) {

@@ -21,13 +21,23 @@ import tools.jackson.core.json.JsonFactory;
 /// QEMU's `docs/interop/firmware.json`.
 ///
 /// @param template the initial UEFI variables
-/// @param format of the code and of the variables: `raw` or `qcow2`
+/// @param format of the code and of the variables: `raw` or `qcow2`; `json` for code in ROM whose
+///   variables are in a `<varstore>`
 /// @param secure true if it needs SMM, as firmware with Secure Boot does on x86
 /// @param machines globs of `ARCHITECTURE/MACHINE`
 record FirmwareDescriptor(
     Path code, Path template, String format, boolean secure, List<String> machines) {
   static final List<Path> FOLDERS =
       List.of(Path.of("/usr/share/qemu/firmware"), Path.of("/etc/qemu/firmware"));
+
+  private static final String JSON = "json";
+
+  /// The firmware of this host that a daemon of this version can use.
+  static List<FirmwareDescriptor> usableBy(long version) throws VmException {
+    return read(FOLDERS).stream()
+        .filter(each -> version >= LibvirtVersion.VARSTORE || !each.hasVarstore())
+        .toList();
+  }
 
   /// In libvirt's order of preference. A file replaces one of the same name in an earlier folder.
   static List<FirmwareDescriptor> read(List<Path> folders) throws VmException {
@@ -60,8 +70,10 @@ record FirmwareDescriptor(
         }
       }
     }
-    String code = values.get("/mapping/executable/filename");
-    String template = values.get("/mapping/nvram-template/filename");
+    String varstore = values.get("/mapping/uefi-vars/template");
+    String code =
+        values.get(varstore == null ? "/mapping/executable/filename" : "/mapping/filename");
+    String template = values.getOrDefault("/mapping/nvram-template/filename", varstore);
     if (code == null || template == null) {
       return Optional.empty();
     }
@@ -75,9 +87,13 @@ record FirmwareDescriptor(
         new FirmwareDescriptor(
             Path.of(code),
             Path.of(template),
-            values.getOrDefault("/mapping/executable/format", "raw"),
+            varstore == null ? values.getOrDefault("/mapping/executable/format", "raw") : JSON,
             values.containsValue("requires-smm"),
             machines));
+  }
+
+  boolean hasVarstore() {
+    return format.equals(JSON);
   }
 
   boolean supports(String architecture, String machine) {

@@ -71,6 +71,7 @@ final class HostAdaptation {
     }
     processor();
     chipsetWatchdog();
+    usbDiskModels();
     if (builder.isTrusted() && !hasUsableFirmware()) {
       builder.discardFirmware();
     }
@@ -216,6 +217,20 @@ final class HostAdaptation {
     }
   }
 
+  /// Newer versions of libvirt record the model of every USB disk. Older ones refuse it, and have
+  /// only one.
+  private void usbDiskModels() throws LibvirtException {
+    for (Element disk : builder.devices("disk")) {
+      String model = disk.getAttribute("model");
+      if (model.startsWith("usb-") && connection.libraryVersion() < LibvirtVersion.USB_MODELS) {
+        disk.removeAttribute("model");
+        if (!model.equals("usb-storage")) {
+          changed(AllowList.label(disk) + ": model " + model, "usb-storage");
+        }
+      }
+    }
+  }
+
   private Element processorProbe() {
     Element probe = probe("cpu");
     for (Element cpu : Xml.children(probe, "cpu")) {
@@ -230,7 +245,12 @@ final class HostAdaptation {
   }
 
   /// Another distribution has other paths, and an older libvirt refuses what a newer one writes.
-  private boolean hasUsableFirmware() {
+  private boolean hasUsableFirmware() throws LibvirtException {
+    // An older libvirt ignores this element without an error.
+    if (DefinedFiles.varstore(domain).isPresent()
+        && connection.libraryVersion() < LibvirtVersion.VARSTORE) {
+      return false;
+    }
     String loader = text(Xml.descendants(domain, "os", "loader"));
     return (!loader.startsWith("/") || Files.exists(Path.of(loader)))
         && (!DefinedFiles.hasVariables(domain) || failure(firmwareProbe()) == null);
@@ -272,7 +292,7 @@ final class HostAdaptation {
       if (own.hasAttribute("firmware")) {
         os.setAttribute("firmware", own.getAttribute("firmware"));
       }
-      Stream.of("firmware", "loader", "nvram")
+      Firmware.ELEMENTS.stream()
           .flatMap(name -> Xml.children(own, name).stream())
           .forEach(each -> Xml.addCopy(os, each));
     }

@@ -30,6 +30,7 @@ public final class LibvirtLink implements VmLink {
   private static final long RECENT = Duration.ofSeconds(10).toNanos();
 
   private final Daemon.Patience patience;
+  private final long oldest;
   private final IdleConnections idle = new IdleConnections();
 
   /// When a daemon was last given up, by URI.
@@ -40,7 +41,13 @@ public final class LibvirtLink implements VmLink {
   }
 
   LibvirtLink(Daemon.Patience patience) {
+    this(patience, LibvirtVersion.OLDEST);
+  }
+
+  /// @param oldest daemons of earlier versions are refused
+  LibvirtLink(Daemon.Patience patience, long oldest) {
     this.patience = patience;
+    this.oldest = oldest;
   }
 
   @Override
@@ -287,7 +294,7 @@ public final class LibvirtLink implements VmLink {
       throw daemon.hangs();
     }
     try {
-      return daemon.answer(() -> LibvirtConnection.open(daemon.uri()));
+      return daemon.answer(() -> openSupported(daemon.uri()));
     } catch (NoAnswerException e) {
       throw recordHang(daemon, e);
     } catch (LibvirtException e) {
@@ -296,6 +303,18 @@ public final class LibvirtLink implements VmLink {
           "cannot reach libvirt: " + e.getMessage(),
           cure.isEmpty() ? "Check that libvirtd or virtqemud is running." : cure,
           e);
+    }
+  }
+
+  private LibvirtConnection openSupported(String uri) throws VmException, LibvirtException {
+    LibvirtConnection connection = LibvirtConnection.open(uri);
+    try {
+      LibvirtVersion.require(oldest, connection.libraryVersion(), uri);
+      return connection;
+    } catch (VmException | LibvirtException e) {
+      try (connection) {
+        throw e;
+      }
     }
   }
 

@@ -425,7 +425,7 @@ final class LibvirtVm implements RunningVm {
 
     @Override
     public String managerVersion() throws VmException {
-      return "libvirt " + dotted(answer(domain.connection()::libraryVersion));
+      return "libvirt " + LibvirtVersion.dotted(answer(domain.connection()::libraryVersion));
     }
 
     @Override
@@ -489,11 +489,7 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public String program() throws VmException {
-    return "QEMU " + dotted(answer(domain.connection()::version));
-  }
-
-  private static String dotted(long version) {
-    return "%d.%d.%d".formatted(version / 1_000_000, version / 1_000 % 1_000, version % 1_000);
+    return "QEMU " + LibvirtVersion.dotted(answer(domain.connection()::version));
   }
 
   @Override

@@ -150,7 +150,7 @@ record MemoryStart(Domain domain, SavedMemory memory) {
                     "Install it, or boot from the snapshot with --restart."));
     Optional<Element> variables = Xml.child(os, "nvram");
     os.removeAttribute("firmware");
-    List.of("firmware", "loader", "nvram").forEach(name -> Xml.remove(os, name));
+    Firmware.ELEMENTS.forEach(name -> Xml.remove(os, name));
     Firmware.use(firmware, os, stored);
     variables.ifPresent(own -> {
       Xml.remove(os, "nvram");

@@ -42,7 +42,8 @@ record SharedState(boolean nvram, boolean tpm) {
           throw new VmException(
               "domain '%s' uses %s for its UEFI variables"
                   .formatted(Xml.child(other, "name").orElseThrow().getTextContent(), file),
-              "Shut that domain down, rename the file, and correct its <nvram> with virsh edit.");
+              "Shut that domain down, rename the file, and correct its <%s> with virsh edit."
+                  .formatted(DefinedFiles.varstore(other).isPresent() ? "varstore" : "nvram"));
         }
       }
     }
@@ -93,6 +94,9 @@ record SharedState(boolean nvram, boolean tpm) {
       return paths(
           Xml.children(domain, "name").stream()
               .map(name -> folders.variables(name.getTextContent()).toString()));
+    }
+    if (DefinedFiles.varstore(domain).isPresent()) {
+      return paths(DefinedFiles.varstore(domain).stream().map(each -> each.getAttribute("path")));
     }
     return paths(
         Xml.descendants(domain, "os", "nvram").stream()

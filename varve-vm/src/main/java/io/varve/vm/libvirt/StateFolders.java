@@ -63,6 +63,11 @@ record StateFolders(Path nvram, Path swtpm) {
     return nvram.resolve(domain + "_VARS.fd");
   }
 
+  /// The file that libvirt gives to a `<varstore>` without a path.
+  Path varstore(String domain) {
+    return nvram.resolveSibling("varstore").resolve(domain + ".json");
+  }
+
   /// @param version as in the definition
   Path tpm(String uuid, String version) {
     return swtpm.resolve(uuid).resolve(version.equals("1.2") ? "tpm1.2" : "tpm2");

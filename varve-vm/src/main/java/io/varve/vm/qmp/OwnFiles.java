@@ -7,6 +7,7 @@ import io.varve.engine.vm.VmFile;
 import io.varve.vm.TpmState;
 import io.varve.vm.qmp.BlockNodes.Device;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,16 +25,34 @@ record OwnFiles(List<VmFile> files, List<String> omissions, List<FirmwareStore> 
       if (device.isFlash() && device.disk().writable()) {
         Path file = device.disk().file();
         if (own.files.isEmpty()) {
-          own.files.add(new VmFile("uefi-vars", file));
+          own.files.add(new VmFile(FirmwareStore.VARIABLES, file));
         } else {
           own.omissions.add("The writable firmware " + file + " is not part of the snapshot.");
         }
+      }
+    }
+    for (GuestDevices.Entry device : GuestDevices.of(monitor)) {
+      if (device.type().startsWith("uefi-vars-")) {
+        own.addVarstore(monitor, device.property(monitor, "jsonfile").text("return"));
       }
     }
     for (Answer tpm : tpms(monitor)) {
       own.addTpm(monitor, tpm.part("options"));
     }
     return own;
+  }
+
+  /// @param name empty if the variables last only until QEMU exits
+  private void addVarstore(Monitor monitor, String name) throws VmException {
+    if (name.isEmpty()) {
+      return;
+    }
+    Path file = monitor.process().map(qemu -> qemu.folder().resolve(name)).orElse(Path.of(name));
+    if (file.isAbsolute() && !Files.notExists(file)) {
+      files.add(new VmFile(FirmwareStore.VARSTORE, file.normalize()));
+    } else {
+      unlocated.add(new FirmwareStore(FirmwareStore.Kind.UEFI, null, false));
+    }
   }
 
   private static List<Answer> tpms(Monitor monitor) throws VmException {

@@ -92,6 +92,16 @@ class DomainCopyTest {
   }
 
   @Test
+  void aVarstoreGetsItsOwnFile() throws IOException {
+    String os = "<os><varstore template='/t' path='/shop.json'/></os>";
+    Clone clone = with(os, "", new VmFile("uefi-varstore", Path.of("/test.json")));
+    assertThat(clone.xml).contains("path='/test.json'").doesNotContain("shop.json", "nvram");
+    assertThat(clone.changes).isEmpty();
+    assertThat(with(os, "").xml).contains("<varstore template='/t'/>");
+    assertThat(with(os, "").report()).containsExactly("CHANGED UEFI variables");
+  }
+
+  @Test
   void writableFirmwareIsRefused() {
     assertThatThrownBy(() -> with("<os><loader type='pflash'>/OVMF.fd</loader></os>", ""))
         .isInstanceOf(VmException.class)

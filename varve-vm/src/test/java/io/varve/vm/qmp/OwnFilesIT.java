@@ -2,14 +2,17 @@
 package io.varve.vm.qmp;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
+import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -50,6 +53,20 @@ class OwnFilesIT {
         RunningVm vm = new QmpLink().connect(guest.monitor(0).toString())) {
       assertThat(vm.files()).containsExactly(new VmFile("uefi-vars", variables));
       assertThat(vm.disks()).extracting(VmDisk::file).containsExactlyElementsOf(setup.disks());
+    }
+  }
+
+  @Test
+  void theVariablesOfAUefiVarsDeviceAreAFileToo() throws IOException {
+    String devices = ToolRun.of(List.of("qemu-system-x86_64", "-device", "help")).out();
+    assumeTrue(devices.contains("uefi-vars-x64"), "it needs QEMU 10.0");
+    Path variables = Files.createFile(folder.resolve("variables.json"));
+    GuestSetup setup =
+        GuestSetup.on(new TestLayers(folder).first())
+            .withArguments("-S", "-device", "uefi-vars-x64,jsonfile=" + variables);
+    try (QemuGuest guest = QemuGuest.start(setup);
+        RunningVm vm = new QmpLink().connect(guest.monitor(0).toString())) {
+      assertThat(vm.files()).containsExactly(new VmFile("uefi-varstore", variables));
     }
   }
 

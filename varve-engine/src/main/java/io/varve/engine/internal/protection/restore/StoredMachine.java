@@ -126,7 +126,7 @@ record StoredMachine(
     Map<String, Path> disks = new HashMap<>();
     for (int i = 0; i < point.disks().size(); i++) {
       String device = point.disks().get(i).device();
-      if (!device.matches("[a-z]+") || disks.put(device, file.apply(i)) != null) {
+      if (!device.matches("[a-z]\\w*") || disks.put(device, file.apply(i)) != null) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "the replica does not record a valid device for " + point.disks().get(i).replica(),

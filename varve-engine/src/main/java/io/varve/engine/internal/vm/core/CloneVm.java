@@ -28,6 +28,8 @@ import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
@@ -64,8 +66,6 @@ import org.jspecify.annotations.Nullable;
 /// | has a disk that was used since | keeps its disks and files, with a warning |
 /// | otherwise | deletes its record, files and disks |
 public final class CloneVm extends StepListOperation<CloneVm.Batch> {
-  static final String FIRMWARE = "uefi-vars";
-
   /// A disk of the original.
   record Source(UUID pool, UUID disk, String name) {
     static Source of(ResolvedDisk found) {
@@ -144,7 +144,12 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// @param saved the copy in the snapshot
   /// @param original the file of the VM that is cloned
   /// @param own the file of the clone
-  record Firmware(Path saved, Path original, Path own) {}
+  record Firmware(Path saved, Path original, Path own) {
+    /// See [VmFile#name].
+    String name() {
+      return saved.getFileName().toString().substring(ReplicaState.FILE.length());
+    }
+  }
 
   private final VmConnector connector;
   private final JobRunner jobs;
@@ -203,18 +208,24 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// The UEFI variables in the snapshot. TPM state identifies one VM and is never copied.
   List<Firmware> firmware(String vm, String clone, @Nullable SavedVmState state)
       throws IOException {
-    Path original = connector.catalog().paths().filePath(vm, FIRMWARE).orElse(null);
-    if (state == null || original == null) {
+    VmFile saved = variablesIn(state).orElse(null);
+    Path original =
+        saved == null ? null : connector.catalog().paths().filePath(vm, saved.name()).orElse(null);
+    if (saved == null || original == null) {
       return List.of();
     }
     String old = original.getFileName().toString();
     Path own =
         original.resolveSibling(old.contains(vm) ? old.replace(vm, clone) : clone + "-" + old);
-    return state.files().stream()
-        .filter(file -> file.name().equals(FIRMWARE))
-        .map(VmFile::file)
-        .map(saved -> new Firmware(saved, original, own))
-        .toList();
+    return List.of(new Firmware(saved.file(), original, own));
+  }
+
+  static Optional<VmFile> variablesIn(@Nullable SavedVmState state) throws IOException {
+    return state == null
+        ? Optional.empty()
+        : state.files().stream()
+            .filter(file -> FirmwareStore.Kind.UEFI.includes(file.name()))
+            .findFirst();
   }
 
   /// Completes the registration of a clone.

@@ -206,7 +206,7 @@ public record VmClones(
       }
     }
     SavedVmState state = states.firstState(original.inPools(), batch.snapshot()).orElse(null);
-    if (state != null && hasFirmware(state)) {
+    if (state != null && CloneVm.variablesIn(state).isPresent()) {
       // The copies go beside the original's file, and recovery finds them there.
       connector
           .catalog()
@@ -355,7 +355,7 @@ public record VmClones(
             original.definition());
     List<VmCloneChange> changes = changes(original, copy);
     List<String> warnings = new ArrayList<>(original.warnings());
-    if (files.isEmpty() && hasFirmware(state)) {
+    if (files.isEmpty() && CloneVm.variablesIn(state).isPresent()) {
       warnings.add("The UEFI variables were not copied: their location is unknown.");
     }
     return new VmCloneOutcome(
@@ -370,18 +370,13 @@ public record VmClones(
         !original.warnings().isEmpty());
   }
 
-  private static boolean hasFirmware(@Nullable SavedVmState state) throws IOException {
-    return state != null
-        && state.files().stream().anyMatch(file -> file.name().equals(CloneVm.FIRMWARE));
-  }
-
   /// The copies are durable before the clone is defined, because recovery keeps a defined clone.
   private List<VmFile> copy(List<CloneVm.Firmware> firmware) throws IOException {
     List<VmFile> files = new ArrayList<>();
     for (CloneVm.Firmware file : firmware) {
       operation.step("firmware");
       StateFileCopy.create(file.saved(), file.original(), file.own());
-      files.add(new VmFile(CloneVm.FIRMWARE, file.own()));
+      files.add(new VmFile(file.name(), file.own()));
     }
     return files;
   }
