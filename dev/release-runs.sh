@@ -70,6 +70,12 @@ minimal_root() {
   dev/test-minimal-root
 }
 
+readme_jobs() {
+  command -v mmdebstrap || apt-get install -y -q --no-install-recommends mmdebstrap
+  dev/install-test-tools --all
+  dev/with-debian "$1" dev/readme-jobs
+}
+
 arm64() {
   dev/install-test-tools --all
   command -v mmdebstrap || apt-get install -y -q --no-install-recommends mmdebstrap
@@ -97,6 +103,8 @@ entry suite-other 'the other Java tests of the full tier' ./varve test -Dvarve.e
 entry suite-browser 'the console and the Cockpit page' with_pages dev/test-console
 entry libvirt-11-a 'the libvirt tests from A to K against libvirt 11' newer_libvirt '^[A-K]'
 entry libvirt-11-b 'the remaining ones' newer_libvirt '^[^A-K]'
+entry versions-bookworm "the README's jobs and self-test with Debian 12's own QEMU" readme_jobs bookworm
+entry versions-testing 'the same with the libvirt and QEMU of Debian testing' readme_jobs testing
 entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
 entry debian-13 'the same on Debian 13' stock_host trixie
 entry full-guest 'the README with a full Debian guest, through UEFI and with a TPM' full_guest dev/full-guest/follow-readme
