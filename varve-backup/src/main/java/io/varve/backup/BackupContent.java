@@ -8,6 +8,7 @@ import io.varve.backup.restic.Tasks;
 import io.varve.engine.DamagedException;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.replica.DataEstimate;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.vm.VmBackup;
@@ -251,6 +252,16 @@ final class BackupContent implements SnapshotContent {
       @Override
       public Summary summary() {
         return new Summary(size(), base == null ? 0 : base.size(), dataBytes, fingerprint);
+      }
+
+      @Override
+      public long estimateStoredBytes() {
+        return DataEstimate.of(
+            BackupContent.this,
+            Arrays.stream(changed)
+                .filter(each -> hasData(each))
+                .mapToObj(each -> new Extent(chunks.start(each), chunks.length(each)))
+                .toList());
       }
 
       @Override

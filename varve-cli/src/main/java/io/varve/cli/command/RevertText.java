@@ -26,7 +26,7 @@ final class RevertText {
                     switch (image.action()) {
                       case OVERWRITE -> done ? "overwrote" : "overwrite";
                       case CREATE -> done ? "created" : "create";
-                      case REPLACE -> (done ? "replaced" : "replace") + " the unreadable";
+                      case REPLACE -> (done ? "replaced" : "replace") + " the damaged";
                       case KEEP -> done ? "kept" : "keep";
                     },
                     image.path(),

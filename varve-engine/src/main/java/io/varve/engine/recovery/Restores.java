@@ -262,7 +262,7 @@ public interface Restores {
       /// The image is saved, and the blocks that differ are written.
       OVERWRITE,
       CREATE,
-      /// The image is unreadable. A file is renamed and created again; a blank device is formatted.
+      /// The image is damaged. A file is renamed and created again; a blank device is formatted.
       REPLACE,
       /// The image has the snapshot's contents already, or is in [Spec#keep].
       KEEP

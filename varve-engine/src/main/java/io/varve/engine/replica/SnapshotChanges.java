@@ -15,6 +15,11 @@ public interface SnapshotChanges extends AutoCloseable {
 
   Summary summary();
 
+  /// The part of [Summary#dataBytes] that a copy stores. It may read a sample of the data.
+  default long estimateStoredBytes() {
+    return summary().dataBytes();
+  }
+
   /// Passes the ranges from a guest offset on to `sink`, ascending. May be called once.
   void transfer(long from, DiffReader.Receiver sink) throws IOException;
 

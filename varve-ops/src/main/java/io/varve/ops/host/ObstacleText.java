@@ -69,7 +69,7 @@ final class ObstacleText {
               "it exists here, and is not in the state of " + state(plan),
               (plan.subject().listed() || plan.hasDomain() ? replace : revert(plan)) + except);
       case UNREADABLE ->
-          refusal(ProblemCode.VM_EXISTS, "it has no readable data in " + lost, replace + except);
+          refusal(ProblemCode.VM_EXISTS, "it has damaged or no data in " + lost, replace + except);
       case PARTLY_LOST ->
           refusal(
               ProblemCode.VM_EXISTS,

@@ -295,6 +295,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
     }
     requireOff();
     Definition definition = caller.answer(domain::ofGuest);
+    StoppedImageCheck.require(definition, request.devices());
     try {
       if (request.bitmaps()) {
         removeStaleBitmaps(definition, request.owner(), signal);

@@ -46,7 +46,7 @@ final class StoppedDisks implements VmBackup.Reading {
   private static final long SECOND = 1_000_000_000;
 
   /// libvirt starts QEMU in the root directory.
-  private static final OpenGate QEMU = OpenGate.anyPlainFile().withDataFilesFrom(Path.of("/"));
+  static final OpenGate QEMU = OpenGate.anyPlainFile().withDataFilesFrom(Path.of("/"));
 
   private final Map<String, Chain> chains = new LinkedHashMap<>();
   private final Map<String, ChainImage> images = new HashMap<>();
@@ -281,6 +281,7 @@ final class StoppedDisks implements VmBackup.Reading {
     }
     for (Path file : filesWith(definition, disk.device(), names)) {
       if (backingFiles || disk.isOneOf(List.of(file))) {
+        StoppedImageCheck.require(definition, List.of(disk.device()));
         try (Chain chain =
             Chain.open(file, LayerFormat.QCOW2, ChainOptions.readWrite(QEMU).withoutBases())) {
           Qcow2Layer layer = (Qcow2Layer) chain.top();

@@ -53,20 +53,26 @@ final class CheckPass {
       throw new UnreplayedWritesException(
           storage.name() + " may have unflushed writes in a redo log. Replay it before a repair");
     }
-    return new CheckPass(image, options).run();
+    return new CheckPass(image, options).run(true);
   }
 
-  private CheckReport run() throws IOException {
+  static CheckReport runAfterCrash(Storage storage) throws IOException {
+    CheckedImage image = CheckedImage.open(storage);
+    return new CheckPass(image, CheckOptions.look()).run(!image.header().dirty());
+  }
+
+  /// @param withRefcounts false to check only the tables
+  private CheckReport run(boolean withRefcounts) throws IOException {
     SnapshotTableCheck snapshotTable = new SnapshotTableCheck(image, tally, options);
     SnapshotTable.Loaded snapshots = snapshotTable.read();
     if (snapshots == null) {
       return report(snapshotTable.isOffsetValid() ? "File too large" : "Invalid argument");
     }
     String failure = count(snapshots, options.fixesErrors());
-    if (failure == null) {
+    if (failure == null && withRefcounts) {
       failure = compare(snapshots);
     }
-    if (failure != null) {
+    if (failure != null || !withRefcounts) {
       return report(failure);
     }
     checkCopied();

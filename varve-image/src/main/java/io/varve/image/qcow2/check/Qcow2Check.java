@@ -23,6 +23,12 @@ public final class Qcow2Check {
     return run(storage, CheckOptions.look().withProgress(progress));
   }
 
+  /// Like [#check], but ignores the refcounts of a dirty image. They are expected to be stale, and
+  /// are rebuilt before the next write.
+  public static CheckReport checkAfterCrash(Storage storage) throws IOException {
+    return CheckPass.runAfterCrash(storage);
+  }
+
   /// Repairs, then checks again: the report is that of the second check, with the repair counts of
   /// the first.
   ///

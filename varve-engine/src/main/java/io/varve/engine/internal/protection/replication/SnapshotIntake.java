@@ -131,8 +131,7 @@ final class SnapshotIntake {
               .toString();
       PartialLayer partial = new PartialLayer(context, poolDir, lock.fence(), incoming.origin, key);
       PartialLayer.Checkpoint ids = partial.checkpoint();
-      FreeSpaceGuard.in(context, poolDir.folder())
-          .require("the replica", Math.max(1, summary.dataBytes() - ids.dataBytes()));
+      requireSpace(changes, ids.dataBytes());
       ReceiveSnapshot.Plan plan =
           new ReceiveSnapshot.Plan(
               poolDir,
@@ -168,6 +167,17 @@ final class SnapshotIntake {
       partial.forget();
     }
     return address.at(incoming.name);
+  }
+
+  /// @param received the part of the data that an earlier attempt has stored
+  private void requireSpace(SnapshotChanges changes, long received) {
+    FreeSpaceGuard space = FreeSpaceGuard.in(context, poolDir.folder());
+    long total = changes.summary().dataBytes();
+    long needed = total - received;
+    if (needed > space.usable()) {
+      needed = (long) ((double) needed * changes.estimateStoredBytes() / total);
+    }
+    space.require("the replica", Math.max(1, needed));
   }
 
   /// An open snapshot keeps merges away from the layers that the new one is backed by.

@@ -8,7 +8,6 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.disk.merge.RetireLayer;
 import io.varve.engine.internal.store.pool.ChainIndexes;
-// are backed by such a file.
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -17,6 +16,8 @@ import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.check.Qcow2Check;
+import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,6 +62,12 @@ record LostLayers(ResolvedDisk disk, Family family, Set<UUID> broken, List<Layer
         if (image.info().corrupt()) {
           throw new DamagedException(
               ProblemCode.CORRUPT_IMAGE, image.name() + " is marked as corrupt", "");
+        }
+        // The refcounts of a layer that a merge is writing to may be in the middle of a change.
+        if (!ImageUse.of(poolDir.file(layer)).written()
+            && !Qcow2Check.checkAfterCrash(image.storage()).sound()) {
+          throw new DamagedException(
+              ProblemCode.CORRUPT_IMAGE, image.name() + " has errors in its metadata", "");
         }
       }
       LayerFiles.requireWhole(poolDir.file(layer));

@@ -51,6 +51,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Reads what this host has of one VM; see [LocalVms#observe].
@@ -394,9 +396,20 @@ final class ObservedVm {
     }
     return !runs()
             && ((file.isBlankDevice() && (mirror == null || isDirect(mirror) || !isBlank(mirror)))
-                || (known && file.isDamaged()))
+                || (known && file.isDamaged(knownSize(file, mirror))))
         ? LocalVms.Condition.UNREADABLE
         : LocalVms.Condition.INTACT;
+  }
+
+  /// The smaller of its sizes at its last read and in the selected state; 0 if neither is known.
+  private long knownSize(OriginalSurvey file, @Nullable ResolvedDisk mirror) {
+    return LongStream.concat(
+            Stream.ofNullable(mirror).mapToLong(each -> each.disk().size()),
+            selected.stream()
+                .filter(each -> each.device().equals(file.image().device()))
+                .mapToLong(Restores.Disk::size))
+        .min()
+        .orElse(0);
   }
 
   private boolean isDirect(ResolvedDisk mirror) {

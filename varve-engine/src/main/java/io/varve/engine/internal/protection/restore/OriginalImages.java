@@ -27,7 +27,6 @@ import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Image.Action;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmBackup;
@@ -133,14 +132,7 @@ abstract sealed class OriginalImages implements RestoreTarget
         disk.device().isEmpty() && mirror != null ? mirror.device() : disk.device(),
         disk.size(),
         mirror,
-        () -> reader.open(disk.replica(), disk.snapshot()),
-        () -> {
-          try (SnapshotContent content = reader.open(disk.replica(), disk.snapshot())) {
-            return content.map(0, content.size()).stream()
-                .mapToLong(SnapshotContent.Extent::length)
-                .sum();
-          }
-        });
+        () -> reader.open(disk.replica(), disk.snapshot()));
   }
 
   @Override

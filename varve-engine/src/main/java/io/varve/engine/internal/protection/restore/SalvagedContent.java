@@ -4,10 +4,12 @@ package io.varve.engine.internal.protection.restore;
 import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.replica.DamagedReads;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.vm.VmBackup;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 
-/// A snapshot that reads as zeros where it is damaged. Reads must be ascending.
+/// A snapshot that reads as zeros where it is damaged. The first reads must be ascending.
 final class SalvagedContent implements SnapshotContent {
 
   private final SnapshotContent content;
@@ -37,6 +39,11 @@ final class SalvagedContent implements SnapshotContent {
   @Override
   public List<Extent> map(long offset, long length) {
     return content.map(offset, length);
+  }
+
+  @Override
+  public List<Extent> differences(VmBackup.Image image) throws IOException {
+    return content.differences(image);
   }
 
   @Override

@@ -4,6 +4,7 @@ package io.varve.engine.internal.protection.restore;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.replica.DamagedReads;
+import io.varve.engine.replica.DataEstimate;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.replica.SnapshotContent.Extent;
@@ -53,6 +54,11 @@ final class SalvagedSnapshot implements SnapshotChanges {
   public Summary summary() {
     return new Summary(
         content.size(), 0, extents.stream().mapToLong(Extent::length).sum(), fingerprint);
+  }
+
+  @Override
+  public long estimateStoredBytes() {
+    return DataEstimate.of(content, extents);
   }
 
   @Override

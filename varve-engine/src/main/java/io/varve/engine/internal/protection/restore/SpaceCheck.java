@@ -35,6 +35,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -107,7 +108,12 @@ final class SpaceCheck {
 
   private void require(
       FreeSpaceGuard space, List<Transfer> transfers, PlannedRestores planned, long imageBytes) {
-    double own = transfers.stream().mapToDouble(this::dataBytes).sum();
+    double own = sum(transfers, changes -> changes.summary().dataBytes());
+    // What one VM of a host reserves is missing for the next.
+    if (own + imageBytes > space.usable()
+        || (spec.planned() != null && !space.isNegligible((long) own))) {
+      own = sum(transfers, SnapshotChanges::estimateStoredBytes);
+    }
     long needed = (long) (own + planned.bytes() + imageBytes);
     // Images alone may use the reserve of the pool.
     if (needed > space.usable() && needed > imageBytes) {
@@ -208,11 +214,15 @@ final class SpaceCheck {
     }
   }
 
+  private double sum(List<Transfer> transfers, ToLongFunction<SnapshotChanges> measure) {
+    return transfers.stream().mapToDouble(each -> bytes(each, measure)).sum();
+  }
+
   /// Zero for damaged data, which its copy reports.
-  private long dataBytes(Transfer transfer) {
+  private long bytes(Transfer transfer, ToLongFunction<SnapshotChanges> measure) {
     try (SnapshotChanges changes =
         reader.changes(transfer.replica, transfer.base, transfer.snapshot.id())) {
-      return changes.summary().dataBytes();
+      return measure.applyAsLong(changes);
     } catch (VarveException e) {
       if (!DamagedReads.isDamage(e)) {
         throw e;

@@ -76,6 +76,11 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
     return Math.max(0, free - kept);
   }
 
+  /// True if an upper bound is so small that a closer estimate is not worth its reads.
+  public boolean isNegligible(long bytes) {
+    return bytes <= usable() / 100;
+  }
+
   /// Refuses an operation that does not fit.
   ///
   /// @param what its name in the message, such as `the copy`

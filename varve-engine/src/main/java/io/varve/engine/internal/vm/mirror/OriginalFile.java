@@ -3,8 +3,11 @@ package io.varve.engine.internal.vm.mirror;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.pool.Ownership;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.vm.VmBackup;
@@ -18,11 +21,13 @@ import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
 import io.varve.image.diff.DiskDigest;
+import io.varve.image.op.ImageDamage;
 import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.bitmap.BitmapState;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.ImageUse;
@@ -43,6 +48,8 @@ import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +62,13 @@ record OriginalFile(VmImages.Image image, Path file) {
 
   /// A partition table or a superblock starts within this range.
   private static final int HEAD = 1 << 20;
+
+  /// Receives the progress and the warnings of a write.
+  record Reports(Progress writing, Progress reading, Consumer<String> warnings) {
+    void warn(String text) {
+      warnings.accept(text);
+    }
+  }
 
   /// @throws BackingChainException if it would not read as it does for the VM
   Chain open(boolean writable) throws IOException {
@@ -88,13 +102,10 @@ record OriginalFile(VmImages.Image image, Path file) {
     return Files.exists(file) && !Files.isRegularFile(file);
   }
 
-  /// Why an existing image cannot be opened; null if it can.
+  /// The damage of an existing image or its backing files; null if they are sound.
   @Nullable String damage() throws IOException {
     try (Chain chain = open(false)) {
-      if (chain.top() instanceof Qcow2Layer layer && layer.info().corrupt()) {
-        return "it is marked as corrupt";
-      }
-      return chain.size() == 0 ? "it is empty" : null;
+      return ImageDamage.find(chain, true).orElse(null);
     } catch (CorruptImageException
         | WrongFormatException
         | BackingChainException
@@ -103,7 +114,7 @@ record OriginalFile(VmImages.Image image, Path file) {
     }
   }
 
-  /// Why a readable image cannot take a snapshot of this size, as a predicate; null if it can.
+  /// Why a sound image cannot take a snapshot of this size, as a predicate; null if it can.
   @Nullable String obstacle(long size) throws IOException {
     if (!isDevice()
         && !Files.getPosixFilePermissions(file).contains(PosixFilePermission.OWNER_WRITE)) {
@@ -169,18 +180,75 @@ record OriginalFile(VmImages.Image image, Path file) {
   /// and dirty bitmaps record the change.
   ///
   /// @param changes null to compare everything
-  /// @return false if it stays larger than the snapshot
-  boolean overwrite(
-      SnapshotContent content, @Nullable List<SnapshotContent.Extent> changes, Progress progress)
+  void overwrite(
+      SnapshotContent content, @Nullable List<SnapshotContent.Extent> changes, Reports reports)
       throws IOException {
     try (Chain chain = open(true)) {
-      boolean fixed = isDevice() && image.format().equals("raw");
-      if (chain.size() != content.size() && !fixed) {
+      if (isRawDevice() && chain.size() > content.size()) {
+        reports.warn(
+            "%s is larger than the snapshot; the rest of it stays as it is"
+                .formatted(image.file()));
+      } else if (chain.size() != content.size()) {
+        removeCrashedBitmaps(chain, reports);
         chain.resize(content.size());
       }
-      copy(content, chain, changes, progress);
-      return chain.size() == content.size();
+      copy(content, chain, changes, reports.writing);
     }
+    readBack(file, () -> open(false), content, reports.reading);
+  }
+
+  private boolean isRawDevice() {
+    return isDevice() && image.format().equals("raw");
+  }
+
+  /// They prevent a resize, and no program can use them.
+  private void removeCrashedBitmaps(Chain chain, Reports reports) throws IOException {
+    if (chain.top() instanceof Qcow2Layer layer) {
+      for (BitmapState bitmap : layer.bitmaps().list()) {
+        if (bitmap.inconsistent()) {
+          layer.bitmaps().remove(bitmap.name());
+          reports.warn(
+              "removed the bitmap '%s' of %s, which a crash had made unusable"
+                  .formatted(StoredValues.printable(bitmap.name()), image.file()));
+        }
+      }
+    }
+  }
+
+  /// Fails unless the drive returns a sound image with the snapshot's contents.
+  ///
+  /// @param written is flushed
+  private void readBack(
+      Path written, Problems.Body<Chain> opener, SnapshotContent content, Progress progress)
+      throws IOException {
+    try (FileStorage storage =
+        FileStorage.open(written, FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
+      storage.dropCache();
+    }
+    try (Chain chain = opener.run()) {
+      Optional<String> damage = ImageDamage.find(chain, true);
+      if (damage.isPresent()) {
+        throw notAsWritten(damage.get());
+      }
+      if (isRawDevice() ? chain.size() < content.size() : chain.size() != content.size()) {
+        throw notAsWritten("it has %d bytes instead of %d".formatted(chain.size(), content.size()));
+      }
+      OptionalLong offset =
+          new ImageComparison(content, new ChainImage(chain, progress)).firstDifference();
+      if (offset.isPresent()) {
+        throw notAsWritten("it differs at offset " + offset.getAsLong());
+      }
+    } catch (CorruptImageException | WrongFormatException e) {
+      throw notAsWritten(String.valueOf(e.getMessage()));
+    }
+  }
+
+  /// The code of damage would blame the source.
+  private StoreException notAsWritten(String reason) {
+    return new StoreException(
+        ProblemCode.IO_ERROR,
+        "%s does not read back as it was written: %s".formatted(image.file(), reason),
+        "Check its drive, and that no other program writes to it. Then repeat the command.");
   }
 
   private static void copy(
@@ -234,16 +302,19 @@ record OriginalFile(VmImages.Image image, Path file) {
     }
   }
 
-  /// Creates a standalone image. It gets its name only when it is complete, and never replaces a
-  /// file.
+  /// The file of a new image until it is complete. A kill leaves it for the next attempt to delete.
+  Path temporary() {
+    return file.resolveSibling("." + file.getFileName() + ".varve-restore");
+  }
+
+  /// Creates a standalone image. It gets its name only when it has been read back, and never
+  /// deletes a file.
   ///
-  /// @param replace an unreadable file has the name, and is renamed first
-  void create(
-      SnapshotContent content, boolean replace, Progress progress, Consumer<String> warnings)
-      throws IOException {
+  /// @param replace a damaged image has the name, and is renamed first
+  void create(SnapshotContent content, boolean replace, Reports reports) throws IOException {
     Path folder = file.resolveSibling("");
     createFolder(folder);
-    Path temporary = folder.resolve("." + file.getFileName() + ".varve-restore");
+    Path temporary = temporary();
     Files.deleteIfExists(temporary);
     try (Closeable _ = () -> Files.deleteIfExists(temporary)) {
       LayerFormat format = LayerFormat.of(image.format());
@@ -255,20 +326,29 @@ record OriginalFile(VmImages.Image image, Path file) {
         }
       }
       try (Chain chain = Chain.open(temporary, format, ChainOptions.readWrite(OpenGate.closed()))) {
-        copy(content, chain, null, progress);
+        copy(content, chain, null, reports.writing);
       }
-      setOwner(temporary, replace ? file : folder, warnings);
+      if (replace) {
+        Ownership.of(file).giveTo(temporary);
+      } else {
+        setOwner(temporary, reports);
+      }
       try (FileStorage storage =
           FileStorage.open(temporary, FileAccess.READ_WRITE, LockMode.WRITER)) {
         storage.flush();
       }
+      readBack(
+          temporary,
+          () -> Chain.open(temporary, format, ChainOptions.readOnly(OpenGate.closed())),
+          content,
+          reports.reading);
       if (replace) {
         String aside =
             AutomaticNames.free(
                 file.getFileName() + ".before-restore",
                 name -> Files.exists(folder.resolve(name), LinkOption.NOFOLLOW_LINKS));
         AtomicFile.of(file).renameTo(aside);
-        warnings.accept("the unreadable image is kept as " + folder.resolve(aside));
+        reports.warn("the damaged image is kept as " + folder.resolve(aside));
       }
       AtomicFile.of(temporary).renameTo(String.valueOf(file.getFileName()));
     }
@@ -284,8 +364,7 @@ record OriginalFile(VmImages.Image image, Path file) {
     }
   }
 
-  /// @param fallback supplies the owner if the snapshot does not
-  private void setOwner(Path created, Path fallback, Consumer<String> warnings) throws IOException {
+  private void setOwner(Path created, Reports reports) throws IOException {
     VmImages.Owner owner = image.owner();
     String reason = "the snapshot does not record its owner";
     if (owner != null) {
@@ -302,10 +381,7 @@ record OriginalFile(VmImages.Image image, Path file) {
         reason = "this host lacks its owner %s:%s".formatted(owner.user(), owner.group());
       }
     }
-    Ownership.of(fallback).giveOwnerTo(created);
-    warnings.accept(
-        "%s has the owner of %s, because %s"
-            .formatted(
-                file, fallback.equals(file) ? "the unreadable image" : "its directory", reason));
+    Ownership.of(file.resolveSibling("")).giveOwnerTo(created);
+    reports.warn("%s has the owner of its directory, because %s".formatted(file, reason));
   }
 }

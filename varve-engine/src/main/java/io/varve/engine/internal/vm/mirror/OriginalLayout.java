@@ -23,7 +23,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -63,13 +62,8 @@ public final class OriginalLayout {
   ///
   /// @param mirror null if this host has none yet
   /// @param content opens it at the source
-  /// @param dataBytes asks the source
   public record Disk(
-      String device,
-      long size,
-      @Nullable MirrorRow mirror,
-      Supplier<SnapshotContent> content,
-      LongSupplier dataBytes) {}
+      String device, long size, @Nullable MirrorRow mirror, Supplier<SnapshotContent> content) {}
 
   /// @param file the image's path without symbolic links
   /// @param attached the VM's domain has the image now, as [Image#device]
@@ -224,7 +218,7 @@ public final class OriginalLayout {
         obstacles.add(Problems.of(e));
       }
     }
-    space = OriginalSpace.of(entries, actions);
+    space = OriginalSpace.of(context, entries, actions);
     for (OriginalSpace each : space.values()) {
       each.shortage(context, vm.name, 0).ifPresent(obstacles::add);
     }
@@ -339,7 +333,7 @@ public final class OriginalLayout {
       String damage = original.damage();
       if (isKept(entry)) {
         if (damage != null) {
-          throw refusal(entry, "is unreadable: " + damage, moveAway(entry));
+          throw refusal(entry, "is not sound: " + damage, moveAway(entry));
         }
         return Action.KEEP;
       }
@@ -352,7 +346,7 @@ public final class OriginalLayout {
       if (damage != null && original.isDevice() && !written && !original.isBlank()) {
         throw refusal(
             entry,
-            "is unreadable: " + damage,
+            "is not sound: " + damage,
             "Copy what you need from the device, and overwrite its first MiB with zeros.");
       }
       String obstacle = damage == null ? original.obstacle(entry.disk.size) : null;

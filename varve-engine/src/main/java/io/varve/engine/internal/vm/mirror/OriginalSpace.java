@@ -9,10 +9,14 @@ import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.vm.mirror.OriginalLayout.Entry;
 import io.varve.engine.recovery.Restores.Image.Action;
 import io.varve.engine.replica.DamagedReads;
+import io.varve.engine.replica.DataEstimate;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.vm.VmBackup;
 import io.varve.ffi.FileStat;
 import io.varve.image.chain.Chain;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -32,8 +36,8 @@ public record OriginalSpace(Path folder, long bytes) {
   /// By the device number of each file system.
   ///
   /// @param actions in the order of the entries; null for an image that is refused
-  static Map<Long, OriginalSpace> of(List<Entry> entries, List<@Nullable Action> actions)
-      throws IOException {
+  static Map<Long, OriginalSpace> of(
+      Context context, List<Entry> entries, List<@Nullable Action> actions) throws IOException {
     Map<Long, OriginalSpace> needs = new LinkedHashMap<>();
     for (int i = 0; i < entries.size(); i++) {
       Entry entry = entries.get(i);
@@ -44,7 +48,9 @@ public record OriginalSpace(Path folder, long bytes) {
             FileStat.of(folder).device(),
             new OriginalSpace(
                 folder,
-                action == Action.OVERWRITE ? growth(entry) : entry.disk().dataBytes().getAsLong()),
+                action == Action.OVERWRITE
+                    ? growth(entry)
+                    : newImage(entry, FreeSpaceGuard.in(context, folder))),
             (a, b) -> new OriginalSpace(a.folder, (long) ((double) a.bytes + b.bytes)));
       }
     }
@@ -70,6 +76,25 @@ public record OriginalSpace(Path folder, long bytes) {
     return Files.exists(path, LinkOption.NOFOLLOW_LINKS)
         ? path
         : nearestExisting(path.resolveSibling(""));
+  }
+
+  /// The file of a killed attempt is deleted first.
+  private static long newImage(Entry entry, FreeSpaceGuard space) throws IOException {
+    long bytes;
+    try (SnapshotContent content = entry.disk().content().get()) {
+      List<SnapshotContent.Extent> data = content.map(0, content.size());
+      bytes = data.stream().mapToLong(SnapshotContent.Extent::length).sum();
+      if (!space.isNegligible(bytes)) {
+        bytes = DataEstimate.of(content, data);
+      }
+    }
+    Path leftover = entry.original().temporary();
+    if (Files.isRegularFile(leftover, LinkOption.NOFOLLOW_LINKS)) {
+      try (FileStorage file = FileStorage.open(leftover, FileAccess.READ_ONLY, LockMode.NONE)) {
+        return Math.max(0, bytes - file.allocatedBytes());
+      }
+    }
+    return bytes;
   }
 
   /// A sparse image grows by the snapshot's data in its holes.

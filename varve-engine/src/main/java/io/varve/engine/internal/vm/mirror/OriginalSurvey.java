@@ -27,6 +27,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param path of the image
 public record OriginalSurvey(VmImages.Image image, Path path) {
+  private static final long SECTOR = 512;
+
   /// Empty if the image has no path on this host.
   public static Optional<OriginalSurvey> of(VmImages.Image image) {
     return Optional.ofNullable(image.file())
@@ -57,13 +59,23 @@ public record OriginalSurvey(VmImages.Image image, Path path) {
     return original().isDevice() && original().isBlank();
   }
 
-  /// Opens its whole chain, so the path must be trusted.
-  public boolean isDamaged() throws IOException {
+  /// Checks its whole chain, so the path must be trusted.
+  ///
+  /// @param size that its disk is known to have had. Nothing else shows that a raw file is
+  ///   truncated
+  public boolean isDamaged(long size) throws IOException {
+    return damage() != null
+        || (image.format().equals("raw")
+            && Files.isRegularFile(path)
+            && Math.ceilDiv(Files.size(path), SECTOR) < size / SECTOR);
+  }
+
+  private @Nullable String damage() throws IOException {
     try {
-      return original().damage() != null;
+      return original().damage();
     } catch (EncryptionException | UnsupportedImageException | ImageInUseException _) {
       // These are no signs of damage, and QEMU may well open it.
-      return false;
+      return null;
     }
   }
 
@@ -108,6 +120,14 @@ public record OriginalSurvey(VmImages.Image image, Path path) {
           "Move that overlay to another directory if it is obsolete. Otherwise merge it first:"
               + " qemu-img commit "
               + ShellWord.of(overlay.toString()));
+    }
+    String damage = damage();
+    if (damage != null) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "%s of VM '%s' is not sound: %s".formatted(path, vm.name(), damage),
+          "Restore the VM, which keeps that file: varve vm restore SOURCE/%s --to-original"
+              .formatted(vm.name()));
     }
   }
 }

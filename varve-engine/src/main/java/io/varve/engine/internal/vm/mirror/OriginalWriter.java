@@ -179,7 +179,8 @@ public final class OriginalWriter implements Closeable {
     mirrors.update(mirror, row -> row.withPull(mirror.disk().activeLayer(), null));
   }
 
-  /// Makes an image equal to a snapshot, durably, and records it as the source of its mirror.
+  /// Makes an image equal to a snapshot, durably, reads it back, and records it as the source of
+  /// its mirror.
   ///
   /// @param changes the only ranges in which an existing image differs; null to compare all
   public void write(
@@ -200,17 +201,21 @@ public final class OriginalWriter implements Closeable {
           context.step("restore", "write");
           reported.advance(done, total);
         };
+    OriginalFile.Reports reports =
+        new OriginalFile.Reports(
+            progress,
+            context.progress("read back " + entry.disk().device()),
+            context.config().progress()::warning);
     if (action == Action.REPLACE && original.isDevice()) {
       original.format(content.size());
     }
     if (action == Action.OVERWRITE || (action == Action.REPLACE && original.isDevice())) {
-      if (!original.overwrite(content, changes, progress)) {
-        warn(
-            "%s is larger than the snapshot; the rest of it stays as it is"
-                .formatted(entry.path()));
-      }
+      original.overwrite(content, changes, reports);
     } else if (action != Action.KEEP) {
-      original.create(content, action == Action.REPLACE, progress, this::warn);
+      original.create(content, action == Action.REPLACE, reports);
+    }
+    if (action != Action.KEEP && vm.isDirect()) {
+      mirrors.resize(resolve(mirror), content.size());
     }
     context.step("restore", "written");
     mirrors.update(
@@ -219,10 +224,6 @@ public final class OriginalWriter implements Closeable {
             Placeholder.is(row.device())
                 ? row.withSource(row.device(), Placeholder.SOURCE.description(), true)
                 : row.withSource(row.device(), entry.path().toString(), row.medium()));
-  }
-
-  private void warn(String text) {
-    context.config().progress().warning(text);
   }
 
   /// Records these mirrors as the VM's, in place of others that had their devices. Call it once
