@@ -8,6 +8,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.view.Internals;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.io.HomePermissions;
 import io.varve.ops.openapi.OpenApiDocument;
 import io.varve.ops.sharing.CommandRelay;
 import io.varve.server.api.Api;
@@ -98,6 +99,7 @@ final class ApiServer implements Closeable {
     // Scripts take this file as the sign that disks can be opened.
     ListeningSocket unix = ListeningSocket.unix(options.folder().resolve(ServeLink.SOCKET));
     local = unix;
+    HomePermissions.restrict(options.home(), log::warning);
     Dispatcher dispatcher =
         new Dispatcher(
             new Dispatcher.Environment(

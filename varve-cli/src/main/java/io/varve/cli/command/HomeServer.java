@@ -7,6 +7,7 @@ import io.varve.api.Problem;
 import io.varve.api.system.SystemOperations;
 import io.varve.api.system.SystemRequest;
 import io.varve.cli.Main;
+import io.varve.engine.file.PrivateFiles;
 import io.varve.ops.io.SystemdUnit;
 import io.varve.server.client.ServeLink;
 import io.varve.server.remote.ApiClient;
@@ -111,6 +112,7 @@ final class HomeServer {
       command.addAll(List.of("--home", named.toString()));
     }
     command.add("serve");
+    PrivateFiles.open(log).close();
     ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().clear();
     builder.environment().putAll(session.terminal().environment());

@@ -19,6 +19,7 @@ import io.varve.ops.ByteSize;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.io.HomePermissions;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.Outcome;
 import io.varve.server.client.ServeLink;
@@ -165,6 +166,7 @@ final class Session implements AutoCloseable {
     }
     if (client == null) {
       Path home = home();
+      HomePermissions.restrict(home, this::warn);
       Membership membership = new CommandMembership(home);
       client =
           new Dispatcher(

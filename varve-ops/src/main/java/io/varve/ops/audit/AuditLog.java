@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.audit.AuditRecord;
 import io.varve.api.run.Run;
+import io.varve.engine.file.PrivateFiles;
 import io.varve.ops.json.ApiJson;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -17,7 +18,6 @@ import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -30,7 +30,7 @@ import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/// Appends JSON lines to files in the home's directory `audit`, and reads them.
+/// Appends JSON lines to files in the home's private directory `audit`, and reads them.
 ///
 /// A record's ID is its byte position in the whole log, counted from 1, so a reader resumes without
 /// searching. Each file is named after the ID of its first record. A file is deleted only if the
@@ -81,8 +81,8 @@ public final class AuditLog {
       json.set(RUN, ApiJson.tree(run));
     }
     synchronized (APPENDING) {
-      Files.createDirectories(folder);
-      try (FileChannel lock = open(folder.resolve("lock"));
+      PrivateFiles.createFolder(folder);
+      try (FileChannel lock = PrivateFiles.open(folder.resolve("lock"));
           FileLock _ = lock.lock()) {
         List<Long> starts = starts();
         long start = starts.isEmpty() ? 1 : starts.getLast();
@@ -103,7 +103,7 @@ public final class AuditLog {
   }
 
   private long append(long start, ObjectNode json) throws IOException {
-    try (FileChannel file = open(file(start))) {
+    try (FileChannel file = PrivateFiles.open(file(start))) {
       long end = file.size();
       // A crash or a full file system may have left an incomplete line.
       ByteBuffer last = ByteBuffer.allocate(1);
@@ -247,10 +247,5 @@ public final class AuditLog {
   private Path file(long start) {
     String digits = Long.toString(start);
     return folder.resolve("0".repeat(16 - digits.length()) + digits + ".jsonl");
-  }
-
-  private static FileChannel open(Path file) throws IOException {
-    return FileChannel.open(
-        file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
   }
 }

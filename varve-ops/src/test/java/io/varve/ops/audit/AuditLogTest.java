@@ -9,10 +9,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -37,6 +39,21 @@ class AuditLogTest {
         null,
         null,
         List.of());
+  }
+
+  @Test
+  void onlyTheOwnerCanReadTheLogAndItsRotatedFiles() throws IOException {
+    AuditLog log = new AuditLog(home, 1);
+    log.append(record(1));
+    log.append(record(2));
+
+    try (Stream<Path> files = Files.walk(home.resolve("audit"))) {
+      assertThat(files)
+          .hasSize(4)
+          .allSatisfy(file ->
+              assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+                  .endsWith("------"));
+    }
   }
 
   @Test

@@ -2,6 +2,7 @@
 package io.varve.server.etcd;
 
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.file.PrivateFiles;
 import io.varve.ops.io.Folders;
 import io.varve.server.etcd.EtcdMembers.EtcdMember;
 import io.varve.server.tls.CertificateAuthority;
@@ -73,7 +74,7 @@ public final class LocalEtcd {
 
   private Map<String, String> configure(Identity self, String members) throws IOException {
     retire();
-    AtomicFile.createFolder(directory);
+    PrivateFiles.createFolder(directory);
     ClusterCredentials credentials = self.credentials();
     String authority = store("ca.crt", credentials.authority());
     String certificate = store("host.crt", credentials.certificate());
@@ -136,7 +137,7 @@ public final class LocalEtcd {
   /// Replaces the revocation list, which etcd reads for each new connection.
   public synchronized void revoke(ClusterCredentials credentials, Set<BigInteger> serials)
       throws IOException {
-    AtomicFile.createFolder(directory);
+    PrivateFiles.createFolder(directory);
     AtomicFile.of(revocations()).write(CertificateAuthority.revocationList(credentials, serials));
   }
 

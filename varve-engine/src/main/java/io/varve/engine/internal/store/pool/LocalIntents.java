@@ -2,6 +2,7 @@
 package io.varve.engine.internal.store.pool;
 
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.file.PrivateFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -29,7 +30,7 @@ public final class LocalIntents {
 
   /// Stores the arguments durably. Called before the intent is journaled.
   public void note(UUID intent, String args) throws IOException {
-    AtomicFile.createFolder(folder);
+    PrivateFiles.createFolder(folder);
     AtomicFile.singleWriter(file(intent)).write(args);
   }
 
@@ -40,7 +41,7 @@ public final class LocalIntents {
       Files.createLink(file(intent), empty);
     } catch (FileSystemException | UnsupportedOperationException _) {
       // The home's first record, or a file system without hard links.
-      AtomicFile.createFolder(folder);
+      PrivateFiles.createFolder(folder);
       Files.writeString(file(intent), "");
       if (Files.notExists(empty)) {
         Files.writeString(empty, "");
