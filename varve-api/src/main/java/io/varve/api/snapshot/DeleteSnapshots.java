@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 @Doc("Deletes any selection of snapshots. Patterns are refused.")
 public record DeleteSnapshots(
-    @Doc("Each as [POOL/]DISK@NAME, or [POOL/]DISK@FROM..TO for a range.") List<String> snapshots,
+    @Doc("Each as [POOL/]DISK@NAME[#ID], or [POOL/]DISK@FROM..TO for a range.")
+        List<String> snapshots,
     @Doc(
             "Handle and report each disk separately; the preview is then exact for each "
                 + "disk alone.")

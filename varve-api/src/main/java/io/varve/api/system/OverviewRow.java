@@ -6,6 +6,7 @@ import io.varve.api.Doc;
 import io.varve.api.recovery.Verification;
 import io.varve.api.vm.VmStatus;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 @Doc("A VM, or a disk that belongs to no VM.")
@@ -32,4 +33,6 @@ public record OverviewRow(
         @Nullable String host,
     @Doc("What upkeep does for it.") Protection protection,
     @Doc("The latest boot test of one of its snapshots.") @Nullable Verification bootTest,
-    @Doc("Where its copies are; null for a disk.") @Nullable Redundancy redundancy) {}
+    @Doc("Where its copies are; null for a disk.") @Nullable Redundancy redundancy,
+    @Doc("The id of the VM or the disk; null until a VM has a disk in a pool.")
+        @Nullable UUID id) {}

@@ -4,6 +4,7 @@ package io.varve.api.vm;
 import io.varve.api.Doc;
 import java.time.Instant;
 import java.util.List;
+import java.util.UUID;
 
 @Doc("A snapshot of a whole VM, and where it is stored.")
 public record TimelineState(
@@ -12,4 +13,5 @@ public record TimelineState(
         String selector,
     @Doc("When it was taken.") Instant taken,
     @Doc("True if the VM's own disks have it.") boolean local,
-    @Doc("The destinations that have it, nearest first.") List<String> destinations) {}
+    @Doc("The destinations that have it, nearest first.") List<String> destinations,
+    @Doc("Its id, for a revert to `NAME#ID`.") UUID id) {}

@@ -6,6 +6,8 @@ import io.varve.api.Doc;
 import io.varve.api.snapshot.KindOfSnapshot;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 @Doc("A snapshot of a VM's disks.")
@@ -27,4 +29,6 @@ public record VmSnapshot(
         @Nullable KindOfSnapshot kind,
     @Doc("The VMs that got it at one instant, by their names at that time; absent for one VM.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable List<String> group) {}
+        @Nullable List<String> group,
+    @Doc("The id of its snapshot on each disk that has one, by the disk's address.")
+        Map<String, UUID> snapshotIds) {}

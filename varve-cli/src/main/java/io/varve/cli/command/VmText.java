@@ -57,7 +57,8 @@ final class VmText {
           List.of(),
           List.of(),
           null,
-          null);
+          null,
+          Map.of());
 
   private VmText() {}
 

@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -163,7 +164,8 @@ class VmTextTest {
         List.of(),
         List.of(),
         null,
-        null);
+        null,
+        Map.of());
   }
 
   @Test

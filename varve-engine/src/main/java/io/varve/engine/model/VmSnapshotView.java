@@ -3,6 +3,8 @@ package io.varve.engine.model;
 
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// A snapshot of a VM, which may be incomplete.
@@ -21,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// @param detached addresses of disks that are part of it, and that the VM no longer has
 /// @param kind null if it has a `problem`, or if the kind differs between its disks
 /// @param group the VMs that got it at one instant, by their names at that time; empty for one VM
+/// @param ids the id of its snapshot on each disk that has one, by the disk's address
 public record VmSnapshotView(
     String name,
     Instant created,
@@ -35,7 +38,41 @@ public record VmSnapshotView(
     List<String> excluded,
     List<String> detached,
     @Nullable SnapshotKind kind,
-    List<String> group) {
+    List<String> group,
+    Map<String, UUID> ids) {
+  public VmSnapshotView(
+      String name,
+      Instant created,
+      @Nullable Consistency asked,
+      @Nullable Consistency reached,
+      long memoryBytes,
+      List<String> files,
+      @Nullable String program,
+      @Nullable String problem,
+      @Nullable String parent,
+      boolean current,
+      List<String> excluded,
+      List<String> detached,
+      @Nullable SnapshotKind kind,
+      List<String> group) {
+    this(
+        name,
+        created,
+        asked,
+        reached,
+        memoryBytes,
+        files,
+        program,
+        problem,
+        parent,
+        current,
+        excluded,
+        detached,
+        kind,
+        group,
+        Map.of());
+  }
+
   public VmSnapshotView(
       String name,
       Instant created,
@@ -138,7 +175,8 @@ public record VmSnapshotView(
         excluded,
         detached,
         kind,
-        group);
+        group,
+        ids);
   }
 
   /// Returns a copy for a VM whose disks have changed since.
@@ -157,7 +195,8 @@ public record VmSnapshotView(
         notInIt,
         notInVm,
         kind,
-        group);
+        group,
+        ids);
   }
 
   /// Returns a copy with the kind that it has on its disks.
@@ -176,7 +215,8 @@ public record VmSnapshotView(
         excluded,
         detached,
         found,
-        group);
+        group,
+        ids);
   }
 
   /// Returns a copy that is part of a group snapshot of these VMs.
@@ -195,6 +235,27 @@ public record VmSnapshotView(
         excluded,
         detached,
         kind,
-        vms);
+        vms,
+        ids);
+  }
+
+  /// Returns a copy with the ids of its disks' snapshots.
+  public VmSnapshotView withIds(Map<String, UUID> byDisk) {
+    return new VmSnapshotView(
+        name,
+        created,
+        asked,
+        reached,
+        memoryBytes,
+        files,
+        program,
+        problem,
+        parent,
+        current,
+        excluded,
+        detached,
+        kind,
+        group,
+        byDisk);
   }
 }

@@ -146,7 +146,7 @@ public final class Dispatcher {
       Observer observer,
       BooleanSupplier ownsJobs) {
     RequestContext context = new RequestContext(environment, audit, caller, observer);
-    DeferredWork left = new DeferredWork(context, request, HostRuleRun::hasRules);
+    DeferredWork left = new DeferredWork(context, RequestIds.names(request), HostRuleRun::hasRules);
     if (operation.audited()
         && !operation.method().equals("GET")
         && !operation.equals(ScheduleOperations.UPKEEP)) {
@@ -165,6 +165,8 @@ public final class Dispatcher {
                 422, "no-server", operation.id() + " needs a server", "Start one: varve serve"));
       }
       trail.started();
+      Handler<Q, R> checking =
+          (_, _) -> handler.handle(RequestIds.checked(request, context), context);
       Cluster cluster = context.cluster().orElse(null);
       R result =
           limits.run(
@@ -172,8 +174,8 @@ public final class Dispatcher {
               operation,
               () ->
                   cluster == null
-                      ? handler.handle(request, context)
-                      : new Router(cluster, context, requestId).run(operation, request, handler));
+                      ? checking.handle(request, context)
+                      : new Router(cluster, context, requestId).run(operation, request, checking));
       trail.returned(new Response<>(result, context.warnings()));
       left.end(!ownsJobs.getAsBoolean());
       return new Response<>(result, context.warnings());
@@ -181,7 +183,7 @@ public final class Dispatcher {
       ApiException failure =
           DomainRefusals.explain(
               e instanceof ApiException own ? own : new ApiException(Problems.of(e), e),
-              request,
+              RequestIds.names(request),
               context);
       trail.failed(failure.problem());
       left.end(

@@ -11,6 +11,7 @@ import io.varve.api.recovery.RestoreVm;
 import io.varve.api.run.Run;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.schedule.UpkeepReport;
+import io.varve.engine.view.NameWithId;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.Outcome;
 import io.varve.ops.json.RecordFields;
@@ -167,7 +168,7 @@ final class RequestAudit {
             && RecordFields.value(request, name) instanceof List<?> all
             && !all.isEmpty()) {
           String first =
-              all.stream().limit(NAMED).map(String::valueOf).collect(Collectors.joining(", "));
+              all.stream().limit(NAMED).map(RequestAudit::name).collect(Collectors.joining(", "));
           return all.size() > NAMED ? first + " and " + (all.size() - NAMED) + " more" : first;
         }
       }
@@ -189,7 +190,7 @@ final class RequestAudit {
   /// For a restore, the VM that it creates: by default the last name of `POOL/VM#ID`.
   private @Nullable String vm() {
     if (RecordFields.value(request, "vms") instanceof List<?> vms && !vms.isEmpty()) {
-      return vms.stream().limit(NAMED).map(String::valueOf).collect(Collectors.joining(","))
+      return vms.stream().limit(NAMED).map(RequestAudit::name).collect(Collectors.joining(","))
           + (vms.size() > NAMED ? ",..." : "");
     }
     String source = field("source");
@@ -200,6 +201,11 @@ final class RequestAudit {
   }
 
   private @Nullable String field(String name) {
-    return RecordFields.value(request, name) instanceof String text ? text : null;
+    return RecordFields.value(request, name) instanceof String text ? name(text) : null;
+  }
+
+  /// The ids are in the record's fields.
+  private static String name(Object value) {
+    return NameWithId.parse(value.toString()).name();
   }
 }

@@ -4,6 +4,7 @@ package io.varve.ops.json;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import java.lang.reflect.AnnotatedType;
 import java.lang.reflect.RecordComponent;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +27,25 @@ public final class RecordFields {
       return field.getAccessor().invoke(record);
     } catch (ReflectiveOperationException e) {
       throw new IllegalStateException("cannot read " + field, e);
+    }
+  }
+
+  /// A copy of the record with another value for the named component.
+  @SuppressWarnings("unchecked") // The constructor is that of the record's own class.
+  public static <R extends Record> R with(R record, String name, Object value) {
+    RecordComponent[] fields = record.getClass().getRecordComponents();
+    Class<?>[] types = Arrays.stream(fields).map(RecordComponent::getType).toArray(Class<?>[]::new);
+    Object[] values =
+        Arrays.stream(fields)
+            .map(field -> field.getName().equals(name) ? value : value(record, field))
+            .toArray();
+    try {
+      return (R) record.getClass().getConstructor(types).newInstance(values);
+    } catch (ReflectiveOperationException e) {
+      if (e.getCause() instanceof RuntimeException refusal) {
+        throw refusal;
+      }
+      throw new IllegalStateException("cannot copy " + record.getClass(), e);
     }
   }
 

@@ -87,7 +87,8 @@ public final class VmResults {
         snapshot.excluded(),
         snapshot.detached(),
         snapshot.kind() == null ? null : Enums.convert(snapshot.kind(), KindOfSnapshot.class),
-        snapshot.group().isEmpty() ? null : snapshot.group());
+        snapshot.group().isEmpty() ? null : snapshot.group(),
+        snapshot.ids());
   }
 
   public static List<ExcludedDisk> excluded(List<io.varve.engine.model.ExcludedDisk> disks) {

@@ -16,6 +16,7 @@ import io.varve.engine.Snapshots;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.view.Internals;
+import io.varve.engine.view.NameWithId;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
@@ -76,7 +77,7 @@ final class SnapshotDeletes {
         .forEach((disk, snapshots) -> {
           for (String vm : Internals.of(varve).vmDirectory().vmsOf(varve.disks().show(disk).id())) {
             snapshots.forEach(
-                each -> namesByVm.computeIfAbsent(vm, _ -> new HashSet<>()).add(each.snapshot()));
+                each -> namesByVm.computeIfAbsent(vm, _ -> new HashSet<>()).add(name(each)));
           }
         });
     return namesByVm.entrySet().stream()
@@ -114,8 +115,12 @@ final class SnapshotDeletes {
                 + "@"
                 + (String.valueOf(each.snapshot()).startsWith("#")
                     ? snapshots.show(each).name()
-                    : each.snapshot()))
+                    : name(each)))
         .toList();
+  }
+
+  private static String name(DiskAddress snapshot) {
+    return NameWithId.parse(Objects.requireNonNull(snapshot.snapshot())).name();
   }
 
   /// Expands ranges, and divides the selection into the groups that the engine deletes in one step.
@@ -139,6 +144,9 @@ final class SnapshotDeletes {
   private static List<DiskAddress> expand(String text, Snapshots snapshots) {
     Deletions.refusePatterns(text.replaceFirst("(?s)@.*", ""));
     DiskAddress address = DiskAddress.parseSnapshot(text);
+    if (NameWithId.parse(text).id() != null) {
+      return List.of(address);
+    }
     if (Glob.isOne(text)) {
       // A compute snapshot that QEMU took may have a wildcard in its name.
       if (snapshots.list(address.diskOnly()).stream()

@@ -278,7 +278,8 @@ public final class Overviews {
             disk ->
                 inventory.replicas().getOrDefault(disk, List.of()).stream()
                     .map(CopyView::to)
-                    .toList()));
+                    .toList()),
+        context.internals().vmDirectory().id(vm.name()).orElse(null));
   }
 
   private OverviewRow row(DiskView disk) {
@@ -300,7 +301,8 @@ public final class Overviews {
         inventory.owners().hostOf(addresses),
         protection.of(null, addresses),
         null,
-        null);
+        null,
+        disk.id());
   }
 
   /// A VM with direct backups is reverted to those.

@@ -179,7 +179,8 @@ final class Timeline {
               selector,
               each.state.taken(),
               each.isLocal(),
-              List.copyOf(each.copies.keySet())));
+              List.copyOf(each.copies.keySet()),
+              each.state.ids().getFirst()));
     }
 
     return new VmTimeline(vm.name(), states, sources);

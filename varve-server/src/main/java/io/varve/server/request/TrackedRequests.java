@@ -15,6 +15,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.Sha256;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.dispatch.RequestIds;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.Outcome;
 import io.varve.ops.json.RecordFields;
@@ -175,10 +176,11 @@ public final class TrackedRequests implements AutoCloseable {
   }
 
   private OperationStatus running(String id, Operation<?, ?> operation, Record request) {
+    Record named = RequestIds.names(request);
     List<String> command = new ArrayList<>(List.of(operation.id()));
     for (RecordComponent field : request.getClass().getRecordComponents()) {
       if (operation.inPath(field.getName())) {
-        command.add(Objects.toString(RecordFields.value(request, field), Operation.ANY_POOL));
+        command.add(Objects.toString(RecordFields.value(named, field), Operation.ANY_POOL));
       }
     }
     return new OperationStatus(

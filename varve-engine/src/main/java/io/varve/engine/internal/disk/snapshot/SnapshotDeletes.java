@@ -16,6 +16,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.tree.ComputeSnapshots;
 import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
@@ -23,6 +24,7 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.view.NameWithId;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.FileStorage;
@@ -190,15 +192,22 @@ public record SnapshotDeletes(
 
   private Selected ofDisk(ResolvedDisk found, List<DiskAddress> snapshots, @Nullable Duration grace)
       throws IOException {
+    List<SnapshotRow> rows = context.read(tx -> tx.snapshots(found.disk().id()));
     Map<String, SnapshotRow> known =
-        context.read(tx -> tx.snapshots(found.disk().id())).stream()
+        rows.stream()
             .filter(row -> row.kind() == SnapshotKind.STORAGE)
             .collect(Collectors.toMap(SnapshotRow::name, Function.identity()));
     Selected selected = new Selected(found, new ArrayList<>(), new ArrayList<>());
     Set<String> targets = context.read(tx -> RevertTargets.of(tx, found.disk()));
-    for (DiskAddress snapshot : snapshots) {
-      RevertTargets.requireUnneeded(targets, found.address(), Resolver.snapshotName(snapshot));
-      SnapshotRow row = known.get(Resolver.snapshotName(snapshot));
+    for (DiskAddress given : snapshots) {
+      NameWithId wanted = NameWithId.parse(Resolver.snapshotName(given));
+      DiskAddress snapshot = given.at(wanted.name());
+      RevertTargets.requireUnneeded(targets, found.address(), wanted.name());
+      SnapshotRow row = known.get(wanted.name());
+      if (wanted.id() != null
+          && !wanted.accepts(row == null ? computeId(found, snapshot, rows) : row.id())) {
+        throw NameWithId.replaced(ProblemCode.SNAPSHOT_NOT_FOUND, "snapshot '" + snapshot + "'");
+      }
       if (row == null) {
         selected.compute().add(snapshot);
       } else {
@@ -217,6 +226,13 @@ public record SnapshotDeletes(
     return selected;
   }
 
+  private UUID computeId(ResolvedDisk found, DiskAddress snapshot, List<SnapshotRow> known)
+      throws IOException {
+    return ComputeSnapshots.rows(List.of(internal(found, snapshot)), known, found.disk())
+        .getFirst()
+        .id();
+  }
+
   /// Finds a compute snapshot in the disk's image.
   public InternalSnapshot internal(ResolvedDisk found, DiskAddress snapshot) throws IOException {
     try (Qcow2Layer layer = LayerFiles.openToInspect(image(found))) {
@@ -229,11 +245,15 @@ public record SnapshotDeletes(
   }
 
   private static DiskAddress firstDisk(List<DiskAddress> snapshots) {
-    snapshots.forEach(Resolver::snapshotName);
     if (snapshots.isEmpty()) {
       throw invalid("no snapshot is named");
     }
-    if (snapshots.stream().distinct().count() < snapshots.size()) {
+    long distinct =
+        snapshots.stream()
+            .map(each -> each.at(NameWithId.parse(Resolver.snapshotName(each)).name()))
+            .distinct()
+            .count();
+    if (distinct < snapshots.size()) {
       throw invalid("a snapshot is named twice");
     }
     return snapshots.getFirst().diskOnly();

@@ -26,6 +26,7 @@ import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.TimeSpan;
+import io.varve.engine.view.NameWithId;
 import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
@@ -125,11 +126,12 @@ public record SnapshotTrash(
   }
 
   /// The deleted snapshot of this name that has the most time left.
-  DeletedRow require(ResolvedDisk found, String name) {
+  DeletedRow require(ResolvedDisk found, NameWithId wanted) {
+    String name = wanted.name();
     return context
         .read(tx ->
             tx.deletedSnapshots(found.poolDir().row().id()).stream()
-                .filter(row -> row.name().equals(name))
+                .filter(row -> row.name().equals(name) && wanted.accepts(row.snapshot()))
                 .filter(row -> found.disk().id().equals(diskOf(tx, row)))
                 .max(Comparator.comparingLong(DeletedRow::untilMillis)))
         .orElseThrow(() ->

@@ -47,6 +47,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.view.NameWithId;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.InternalSnapshot;
 import java.io.IOException;
@@ -272,7 +273,8 @@ public final class SnapshotsImpl implements Snapshots {
         .onDisk(
             snapshot,
             found -> {
-              DeletedRow row = trash.require(found, Resolver.snapshotName(snapshot));
+              DeletedRow row =
+                  trash.require(found, NameWithId.parse(Resolver.snapshotName(snapshot)));
               String name = newName == null ? row.name() : newName;
               names.require(found, name, "Recover it under another name (--as NEW-NAME).");
               return trash.undelete(found, row, name);

@@ -104,10 +104,37 @@ public final class VmSnapshots {
       }
     }
     return Descent.merge(
-        views,
+        views.stream().map(view -> view.withIds(idsByDisk(disks, own, byMember, view))).toList(),
         VmSnapshotView::name,
         own.stream().map(Map::keySet).toList(),
         VmSnapshotView::created);
+  }
+
+  private Map<String, UUID> idsByDisk(
+      List<ResolvedDisk> disks,
+      List<Map<String, Named>> own,
+      Map<UUID, SavedVmState> byMember,
+      VmSnapshotView view) {
+    Map<String, UUID> ids = new LinkedHashMap<>();
+    for (int i = 0; i < disks.size(); i++) {
+      Named named = own.get(i).get(view.name());
+      if (named != null) {
+        ids.put(disks.get(i).address(), named.id);
+      }
+    }
+    SavedVmState state =
+        view.detached().isEmpty() ? null : byMember.get(ids.values().iterator().next());
+    if (state != null) {
+      for (StateRecord.Member member : state.record().disks()) {
+        if (context
+            .read(tx -> tx.snapshot(member.disk(), view.name()))
+            .filter(row -> row.id().equals(member.snapshot()))
+            .isPresent()) {
+          ids.put(nameOf(member), member.snapshot());
+        }
+      }
+    }
+    return ids;
   }
 
   /// How a snapshot relates to the disks that the VM has now.
