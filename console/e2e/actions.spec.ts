@@ -110,7 +110,7 @@ test("holds, renames and describes by keyboard, and shows text as text", async (
   await expect(button(page, "Delete")).toHaveAccessibleDescription(/first is held. Release/);
   await byKeyboard("Rename", "New name", "second");
 
-  await snapshot(page, "second").press("Space");
+  await expect(snapshot(page, "second")).toBeChecked();
   await page.reload();
   await expect(snapshot(page, "second")).toBeChecked();
   expect(await demo.site.varve("snapshot", "show", "runner-001@second")).toContain("evidence");

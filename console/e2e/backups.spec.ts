@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "@playwright/test";
+import { headersOf, loginOf } from "./login";
 import { button, choose, dialog, notices, plan, submit, test } from "./site";
 
 const PASSWORD = "correct-horse-battery";
@@ -47,8 +49,11 @@ test("adds a repository, and backs up, restores and checks a disk", async ({ pag
   await submit(page);
   expect(readdirSync(repository)).toContain("config");
 
+  const headers = headersOf(await loginOf(page));
   for (const path of ["repositories", "operations", "audit"]) {
-    const response = await page.request.get(new URL(`/api/v1/${path}`, page.url()).href);
+    const response = await page.request.get(new URL(`/api/v1/${path}`, page.url()).href, {
+      headers,
+    });
     expect(await response.text()).toMatch(/usb|addRepository/);
     expect(await response.text()).not.toContain(PASSWORD);
   }

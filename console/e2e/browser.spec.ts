@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { join } from "node:path";
 import { expect } from "@playwright/test";
 import type { Schemas } from "../src/api/client";
+import { applyLogin, redeem } from "./login";
 import { button, dialog, notices, snapshot, test, withoutPolling } from "./site";
 
 test("seven tabs load and follow events, also after the first has closed", async ({
@@ -30,7 +32,7 @@ test("a tree of 1,000 snapshots opens at the current state, and can be searched"
   await site.varve("disk", "create", "main/build", "1M");
   await site.varve("snapshot", "create", "build@toolchain");
   const url = await site.start("console", "--home", site.home);
-  await page.request.get(url);
+  await applyLogin(page.context(), await redeem(url));
   // Extends the server's tree. Some snapshots are held, so it does not collapse to one screen.
   await page.route("**/disks/build/snapshots?*", async (route) => {
     const body: Schemas["DiskTreeList"] = await (await route.fetch()).json();
@@ -41,7 +43,14 @@ test("a tree of 1,000 snapshots opens at the current state, and can be searched"
     const hold = { holder: "audit", reason: "" } as Schemas["Hold"];
     for (let number = 1; number <= 1000; number++) {
       const id = `extra-${number}`;
-      nodes.push({ ...model, id, name: id, parent: here.parent, hold: number % 200 ? null : hold });
+      nodes.push({
+        ...model,
+        id,
+        snapshotId: id,
+        name: id,
+        parent: here.parent,
+        hold: number % 200 ? null : hold,
+      });
       here.parent = id;
     }
     await route.fulfill({ json: body });

@@ -162,7 +162,7 @@ test("takes a snapshot and reverts to it, and the audit log names the login", as
 });
 
 test("keeps the view in Cockpit's URL, and follows events and the theme", async () => {
-  await expect(page).toHaveURL(`${cockpit.url}#/vms/web?select=lunch`);
+  await expect(page).toHaveURL(/#\/vms\/web\?select=[0-9a-f-]{36}$/);
   await page.reload();
   await expect(snapshot("lunch")).toBeChecked();
   await expect(link("Settings")).toHaveAttribute("href", "/varve#/settings");

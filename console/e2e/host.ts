@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type APIRequestContext, type BrowserContext, expect, request } from "@playwright/test";
 import { bootSector, Libvirt } from "./libvirt";
+import { applyLogin, headersOf, type Login, redeem } from "./login";
 import { Site } from "./site";
 
 /** A server with a libvirt, the pools `main` and `spare`, and the repository `offsite`. */
@@ -11,17 +13,18 @@ export class Host {
   readonly libvirt = new Libvirt();
   readonly site = new Site();
   origin = "";
+  private login!: Login;
   private client!: APIRequestContext;
 
   async start() {
     await this.libvirt.start();
     const url = await this.site.start("console", "--home", this.site.home);
-    this.origin = new URL(url).origin;
+    this.login = await redeem(url);
+    this.origin = this.login.origin;
     this.client = await request.newContext({
-      extraHTTPHeaders: { "X-Varve-Console": "1", Origin: this.origin },
+      extraHTTPHeaders: { ...headersOf(this.login), Origin: this.origin },
       timeout: 180_000,
     });
-    await this.client.get(url);
     for (const name of ["main", "spare"])
       await this.call("POST", "/pools", { name, folder: await this.libvirt.directory(name) });
     await this.call("PUT", "/repositories/offsite", {
@@ -38,7 +41,7 @@ export class Host {
   }
 
   async logIn(context: BrowserContext) {
-    await context.addCookies((await this.client.storageState()).cookies);
+    await applyLogin(context, this.login);
   }
 
   /** Defines a domain that boots, and has the file /note.txt with its name. */

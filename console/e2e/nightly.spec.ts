@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // From an empty home to a backed-up host and back, without a command of Varve.
+
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { type Cookie, expect, type Page } from "@playwright/test";
+import { expect, type Page } from "@playwright/test";
 import { findings } from "./findings";
 import { Libvirt } from "./libvirt";
+import { applyLogin, type Login, loginOf } from "./login";
 import { button, choose, dialog, notices, plan, prose, Site, submit, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
@@ -18,7 +20,7 @@ let site: Site;
 /** On another file system than the images. */
 let drive: string;
 let origin: string;
-let cookies: Cookie[] = [];
+let login: Login | undefined;
 
 const mail: string[] = [];
 const smtp = createServer((socket) => {
@@ -43,7 +45,7 @@ test.beforeAll(async () => {
 });
 
 test.beforeEach(async ({ page, context }) => {
-  await context.addCookies(cookies);
+  if (login) await applyLogin(context, login);
   // The domains of this machine's own libvirt would change the table.
   await page.route("**/api/v1/domains", (route) =>
     route.fulfill({ json: [{ name: `${libvirt.uri}#scratch` }] }),
@@ -74,10 +76,10 @@ async function backUpNow(page: Page) {
   await expect(notices(page)).toContainText("Backed up 2 of 2 VMs.");
 }
 
-test("one dialog with five fields mirrors the host", async ({ page, context }) => {
+test("one dialog with five fields mirrors the host", async ({ page }) => {
   await page.goto(await site.start("console", "--home", site.home));
   origin = new URL(page.url()).origin;
-  cookies = await context.cookies();
+  login = await loginOf(page);
   await expectPresentable(page);
   await region(page, "Get started").getByRole("button").first().click();
   await page.getByLabel("Back up to", { exact: true }).selectOption("new mirrors");

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -6,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { test as base, expect, type Locator, type Page } from "@playwright/test";
+import { applyLogin, type Login, redeem } from "./login";
 
 /** The launcher under test; dev/test-console sets it. */
 const VARVE = process.env.VARVE ?? "varve";
@@ -107,26 +109,17 @@ export class Site {
   }
 }
 
-type Demo = {
-  site: Site;
-  origin: string;
-  cookies: Awaited<ReturnType<ReturnType<Page["context"]>["cookies"]>>;
-};
+type Demo = Login & { site: Site };
 
 export const test = base.extend<{ site: Site; admin: Page }, { demo: Demo }>({
   /** `varve demo --console`, with the login that its URL gives. */
   demo: [
-    async ({ playwright }, use) => {
+    // biome-ignore lint/correctness/noEmptyPattern: Playwright requires the pattern
+    async ({}, use) => {
       const site = new Site();
       try {
         const url = await site.start("demo", "--console", "--dir", site.folder);
-        const client = await playwright.request.newContext();
-        await client.get(url);
-        await use({
-          site,
-          origin: new URL(url).origin,
-          cookies: (await client.storageState()).cookies,
-        });
+        await use({ site, ...(await redeem(url)) });
       } finally {
         await site.remove();
       }
@@ -164,7 +157,7 @@ export const test = base.extend<{ site: Site; admin: Page }, { demo: Demo }>({
 
   /** A page that is logged in to the demo. */
   admin: async ({ page, demo }, use) => {
-    await page.context().addCookies(demo.cookies);
+    await applyLogin(page.context(), demo);
     await use(page);
   },
 });

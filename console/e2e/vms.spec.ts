@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Cookie, expect, type Page } from "@playwright/test";
+import { expect, type Page } from "@playwright/test";
 import { Libvirt } from "./libvirt";
+import { applyLogin, headersOf, type Login, redeem } from "./login";
 import { button, choose, dialog, notices, plan, Site, snapshot, submit, test } from "./site";
 
 // The tests follow the life of one VM, with one server and one libvirt.
@@ -11,9 +13,9 @@ test.describe.configure({ mode: "serial" });
 let libvirt: Libvirt;
 let site: Site;
 let origin: string;
-let cookies: Cookie[];
+let login: Login;
 
-test.beforeAll(async ({ playwright }) => {
+test.beforeAll(async () => {
   libvirt = new Libvirt();
   site = new Site();
   await libvirt.start();
@@ -22,13 +24,11 @@ test.beforeAll(async ({ playwright }) => {
   for (const name of ["mail", "web", "wiki"]) await libvirt.define(name);
   await libvirt.virsh("start", "web");
   const url = await site.start("console", "--home", site.home);
-  const client = await playwright.request.newContext();
-  await client.get(url);
-  origin = new URL(url).origin;
-  cookies = (await client.storageState()).cookies;
+  login = await redeem(url);
+  origin = login.origin;
 });
 
-test.beforeEach(({ context }) => context.addCookies(cookies));
+test.beforeEach(({ context }) => applyLogin(context, login));
 
 test.afterAll(async () => {
   await site.remove();
@@ -108,7 +108,9 @@ test("counts saved memory in what a delete frees", async ({ page }) => {
   await page.getByLabel("Save the memory too").check();
   await submit(page);
   await snapshot(page, "lunch").check();
-  const vm = await (await page.request.get(`${origin}/api/v1/vms/web`)).json();
+  const vm = await (
+    await page.request.get(`${origin}/api/v1/vms/web`, { headers: headersOf(login) })
+  ).json();
   const { memoryBytes } = vm.snapshots.at(-1);
   expect(memoryBytes).toBeGreaterThan(0);
   await expect(page.getByText("Of that, saved memory")).toBeVisible();

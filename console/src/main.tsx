@@ -8,6 +8,7 @@ import { focusManager, QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { Router } from "wouter";
+import { loadLogin } from "./api/login";
 import { queryClient } from "./api/queries";
 import { cockpit } from "./cockpit/cockpit";
 import { routing, useCockpitColorScheme } from "./cockpit/frame";
@@ -37,6 +38,8 @@ function Root() {
 
 // Cockpit keeps the page loaded while it shows another one. The page need not refresh then.
 cockpit?.addEventListener("visibilitychange", () => focusManager.setFocused(!cockpit?.hidden));
+
+if (!cockpit) loadLogin();
 
 const root = document.getElementById("root");
 if (root) createRoot(root).render(<Root />);

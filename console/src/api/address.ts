@@ -12,6 +12,10 @@ export function snapshotPath(address: string, snapshot: string) {
   return { ...diskPath(address), snapshot };
 }
 
+/** NAME#ID. The server refuses it if the name has passed to another VM, disk or snapshot. */
+export const withId = (name: string, id: string | null | undefined) =>
+  id ? `${name}#${id}` : name;
+
 export function diskUrl(address: string): string {
   const { pool, disk } = diskPath(address);
   return `/disks/${encodeURIComponent(pool)}/${encodeURIComponent(disk)}`;

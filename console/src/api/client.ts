@@ -8,12 +8,8 @@ export type Schemas = components["schemas"];
 
 export const BASE_PATH = "/api/v1";
 
-/** The server accepts a cookie for a change only with this header, which other sites cannot set. */
-export const CSRF_HEADER = { "X-Varve-Console": "1" };
-
 export const api = createClient<paths>({
   baseUrl: BASE_PATH,
-  headers: CSRF_HEADER,
   fetch: transport.fetch,
 });
 

@@ -3,7 +3,7 @@
 import { queryOptions } from "@tanstack/react-query";
 import createClient from "openapi-fetch";
 import { createStore } from "../ui/store";
-import { ApiError, api, BASE_PATH, CSRF_HEADER, result, type Schemas } from "./client";
+import { ApiError, api, BASE_PATH, result, type Schemas } from "./client";
 import type { paths } from "./schema";
 import { transport } from "./transport";
 
@@ -12,7 +12,7 @@ export type Operation = Schemas["OperationStatus"];
 const FIRST_POLL_MILLIS = 50;
 const POLL_MILLIS = 1000;
 const IDLE_POLL_MILLIS = 15_000;
-const LONG_HEADERS = { ...CSRF_HEADER, Prefer: "respond-async" };
+const LONG_HEADERS = { Prefer: "respond-async" };
 
 export const isActive = ({ state }: Operation) => state === "running" || state === "stopping";
 

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { focusManager, QueryCache, QueryClient, queryOptions } from "@tanstack/react-query";
 import { diskPath } from "./address";
 import { ApiError, api, result, resultWith } from "./client";
 import { overviewMaxAge } from "./freshness";
+import { leavePage } from "./login";
 
 /** Guests write and VMs stop without an event, so queries are also repeated this often. */
 const REFRESH_MILLIS = 15_000;
@@ -61,8 +63,9 @@ export const sessionQuery = queryOptions({
   ...STATIC,
   queryFn: () =>
     result(api.GET("/session")).catch((error: Error) => {
-      if (error instanceof ApiError && error.status === 401) return null;
-      throw error;
+      if (!(error instanceof ApiError && error.status === 401)) throw error;
+      if (queryClient.getQueryData(["session"])) leavePage();
+      return null;
     }),
 });
 

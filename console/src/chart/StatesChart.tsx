@@ -49,7 +49,7 @@ export function StatesChart({ lanes, gaps, from, to, selected, onSelect }: Props
         cx={cx}
         cy={cy}
         r={7}
-        data-selected={state?.selector === selected?.selector}
+        data-selected={state?.id === selected?.id}
         onClick={() => state && onSelect(state)}
       >
         <title>{state && `${state.name}, ${timestamp(state.taken)}`}</title>

@@ -84,7 +84,7 @@ export function bridgeTransport(cockpit: Cockpit): Transport {
    * and headers. A guest's file must never be rendered in Cockpit's origin, where it could act as
    * root, so the channel asks for an attachment as well.
    */
-  function downloadUrl(path: string): string {
+  async function downloadUrl(path: string): Promise<string> {
     const channel = {
       ...options("GET", path),
       binary: "raw",

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import {
-  ActionIcon,
   Breadcrumbs,
   Checkbox,
   Group,
@@ -11,13 +10,12 @@ import {
   Table,
   UnstyledButton,
 } from "@mantine/core";
-import { IconDownload, IconFile, IconFolderFilled, IconLink } from "@tabler/icons-react";
+import { IconFile, IconFolderFilled, IconLink } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { diskPath, diskUrl, snapshotPath } from "../api/address";
 import { ApiError, api, BASE_PATH, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
-import { transport } from "../api/transport";
 import { command, option } from "../format/command";
 import { printable } from "../format/message";
 import { timestamp } from "../format/units";
@@ -28,6 +26,7 @@ import { EquivalentCommand } from "../ui/CommandLine";
 import { Bytes, Card, DataTable } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Note, Warnings } from "../ui/states";
+import { DownloadLink } from "./DownloadLink";
 
 const PAGE = 200;
 
@@ -125,15 +124,10 @@ function Entry({
       <Table.Td className="wide-only">{entry.modified ? timestamp(entry.modified) : null}</Table.Td>
       <Table.Td className="number" w={60} py={4}>
         {(entry.folder || entry.kind === "file") && (
-          <ActionIcon
-            component="a"
-            href={transport.downloadUrl(href)}
-            download
-            variant="subtle"
-            aria-label={`Download ${name}${entry.folder || owners ? " as a tar archive" : ""}`}
-          >
-            <IconDownload size={16} />
-          </ActionIcon>
+          <DownloadLink
+            path={href}
+            label={`Download ${name}${entry.folder || owners ? " as a tar archive" : ""}`}
+          />
         )}
       </Table.Td>
     </Table.Tr>

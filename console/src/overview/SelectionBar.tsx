@@ -6,13 +6,14 @@ import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { isPending, useBatch } from "./batch";
 import { ProtectManyDialog, SnapshotManyDialog, TestManyDialog } from "./batchDialogs";
-import type { Row } from "./rows";
+import { type Row, rowTarget } from "./rows";
 
 export function SelectionBar({ rows, onClear }: { rows: Row[]; onClear: () => void }) {
   const blocked =
     useBatch()?.outcomes.some(isPending) && "Wait until the previous selection has finished.";
   if (rows.length === 0) return null;
   const vms = rows.map(({ name }) => name);
+  const targets = rows.map(rowTarget);
   return (
     <section className="selection-bar" aria-label="Selection">
       <span className="name">{rows.length} selected</span>
@@ -32,8 +33,10 @@ export function SelectionBar({ rows, onClear }: { rows: Row[]; onClear: () => vo
       </ActionButton>
       {rows.length > 1 && rows.every(({ kind }) => kind === "vm") && (
         <ActionMenu text="Group" label="Group">
-          <ActionItem dialog={<SnapshotGroupDialog vms={vms} />}>Take a group snapshot</ActionItem>
-          <ActionItem needs="admin" dialog={<ProtectGroupDialog vms={vms} />}>
+          <ActionItem dialog={<SnapshotGroupDialog vms={vms} targets={targets} />}>
+            Take a group snapshot
+          </ActionItem>
+          <ActionItem needs="admin" dialog={<ProtectGroupDialog vms={vms} targets={targets} />}>
             Protect as a group
           </ActionItem>
         </ActionMenu>

@@ -55,15 +55,17 @@ function compare(a: string | number, b: string | number): number {
   return typeof a === "number" && typeof b === "number" ? a - b : COLLATOR.compare(`${a}`, `${b}`);
 }
 
+const identity = (row: Row) => `${rowKey(row)} ${row.id}`;
+
 type Props = { rows: Row[]; attention: Schemas["AttentionItem"][] };
 
 export function SubjectTable({ rows, attention }: Props) {
   const copies = useQuery(copiesQuery).data?.copies;
   const [selection, setSelection] = useState<ReadonlySet<string>>(new Set());
-  const isSelected = (row: Row) => selection.has(rowKey(row));
+  const isSelected = (row: Row) => selection.has(identity(row));
   function select(some: Row[], selected: boolean) {
     const next = new Set(selection);
-    for (const row of some) next[selected ? "add" : "delete"](rowKey(row));
+    for (const row of some) next[selected ? "add" : "delete"](identity(row));
     setSelection(next);
   }
   const [params, change] = useUrlState();

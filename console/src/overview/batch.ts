@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { queryOptions, skipToken, useQuery } from "@tanstack/react-query";
 import { ApiError } from "../api/client";
+import { leaving } from "../api/login";
 import { queryClient, refresh, STATIC } from "../api/queries";
 import { message } from "../format/message";
 import { type Notice, notify } from "../ui/notices";
@@ -94,7 +96,7 @@ export async function startBatch(title: string, rows: Row[], task: Task): Promis
     (row): Outcome => ({ key: rowKey(row), name: rowName(row), state: "waiting", lines: [] }),
   );
   queryClient.setQueryData(queryKey, { id, title, outcomes });
-  const confirmLeaving = (event: Event) => event.preventDefault();
+  const confirmLeaving = (event: Event) => leaving.get() || event.preventDefault();
   window.addEventListener("beforeunload", confirmLeaving);
   void runAll(id, rows, task).finally(() => {
     window.removeEventListener("beforeunload", confirmLeaving);

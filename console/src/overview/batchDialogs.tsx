@@ -22,7 +22,7 @@ import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { ErrorNote, Note } from "../ui/states";
 import { startBatch, type Task } from "./batch";
-import { type Row, rowKey, rowName } from "./rows";
+import { type Row, rowKey, rowName, rowTarget } from "./rows";
 
 type Props = { rows: Row[] };
 
@@ -70,13 +70,13 @@ export function SnapshotManyDialog({ rows }: Props) {
             row.kind === "vm"
               ? await result(
                   longApi.POST("/vms/{vm}/snapshots", {
-                    params: { path: { vm: row.name } },
+                    params: { path: { vm: rowTarget(row) } },
                     body: { ...body, quiesce: quiesces(row) },
                   }),
                 )
               : await result(
                   longApi.POST("/pools/{pool}/disks/{disk}/snapshots", {
-                    params: { path: diskPath(row.name) },
+                    params: { path: diskPath(rowTarget(row)) },
                     body,
                   }),
                 );
@@ -146,7 +146,7 @@ export function TestManyDialog({ rows }: Props) {
         detail,
         warnings = [],
       } = await result(
-        longApi.POST("/vms/{vm}/verifications", { params: { path: { vm: row.name } }, body }),
+        longApi.POST("/vms/{vm}/verifications", { params: { path: { vm: rowTarget(row) } }, body }),
       );
       return {
         text: `The snapshot ${snapshot} ${passed ? "booted" : "did not boot"}.`,
@@ -217,7 +217,7 @@ export function ProtectManyDialog({ rows }: Props) {
       .filter(({ disk, follows }) => follows && row.disks.includes(disk))
       .map(({ to }) => to);
     return {
-      vm: row.name,
+      vm: rowTarget(row),
       keep: scheduled ? undefined : keep,
       to: added.length > 0 ? [...new Set([...row.protection.to, ...followed, ...added])] : [],
       pool: (isNew(row) && pool) || undefined,
@@ -273,7 +273,7 @@ export function ProtectManyDialog({ rows }: Props) {
     const body = request(row);
     return command(
       "vm protect",
-      body.vm,
+      row.name,
       option("--keep", body.keep),
       body.to.flatMap((to) => option("--to", to)),
       option("--pool", body.pool),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { withId } from "../api/address";
 import type { Schemas } from "../api/client";
 import { domainName, type Rule } from "../host/rule";
 
@@ -11,6 +12,9 @@ export type Row = Omit<Schemas["OverviewRow"], "kind"> & {
 };
 
 export const rowKey = ({ kind, name }: Row) => `${kind} ${name}`;
+
+/** The row in a request. An unregistered domain has no id. */
+export const rowTarget = ({ name, id }: Row) => withId(name, id);
 
 /** Without the URI of a domain's libvirt. */
 export const rowName = ({ name }: Pick<Row, "name">) => name.replace(/^[\w+]+:\/\/[^#]*#/, "");
@@ -46,6 +50,7 @@ export function domainRows(domains: Schemas["Domain"][]): Row[] {
         problem: null,
         bootTest: null,
         redundancy: null,
+        id: null,
         protection: {
           keep: null,
           to: [],

@@ -14,7 +14,13 @@ import { Note } from "../ui/states";
 import { INTERVALS, useExcludedDisks, usePattern } from "./choices";
 import { verificationsQuery } from "./queries";
 
-type Props = { vm?: string; snapshot?: string; replica?: Schemas["RestorableVm"] };
+type Props = {
+  vm?: string;
+  snapshot?: string;
+  /** The snapshot as NAME#ID. */
+  target?: string;
+  replica?: Schemas["RestorableVm"];
+};
 
 /** Tests a snapshot of a VM or of its replica. A test of the newest one can be scheduled. */
 export function BootTestDialog({ replica, ...given }: Props) {
@@ -60,7 +66,8 @@ export function BootTestDialog({ replica, ...given }: Props) {
     };
   }
   async function verify() {
-    const body = { ...test, snapshot: snapshot || undefined };
+    const chosen = snapshot === given.snapshot ? given.target : snapshot;
+    const body = { ...test, snapshot: chosen || snapshot || undefined };
     const done = await result(longApi.POST("/vms/{vm}/verifications", { params, body }));
     return {
       text: `${subject}@${done.snapshot} ${done.passed ? "booted" : "did not boot"}.`,

@@ -3,6 +3,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link, Redirect, Route, Switch } from "wouter";
 import { ActivityPage } from "../activity/ActivityPage";
+import { leaving } from "../api/login";
 import { sessionQuery } from "../api/queries";
 import { BackupsPage } from "../backup/BackupsPage";
 import { ClusterPage } from "../cluster/ClusterPage";
@@ -27,6 +28,7 @@ import { Login } from "./Login";
 export function App() {
   const session = useQuery(sessionQuery);
   const problem = bridgeProblem.useValue();
+  if (leaving.useValue()) return null;
   // A restart of the server must not close an open dialog.
   if (problem === "access-denied" || (problem && !session.data))
     return <Unreachable denied={problem === "access-denied"} />;

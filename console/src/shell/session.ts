@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useQuery } from "@tanstack/react-query";
-import { ApiError, CSRF_HEADER, type Schemas } from "../api/client";
-import { queryClient, sessionQuery } from "../api/queries";
+import { ApiError, type Schemas } from "../api/client";
+import { beginLogin, endLogin } from "../api/login";
+import { sessionQuery } from "../api/queries";
 import { transport } from "../api/transport";
 
 type Role = Schemas["Role"];
@@ -17,16 +18,25 @@ export function useRoleBlock(role: Role): string | undefined {
     : `This needs the role ${role}, and you have the role ${own}. Log in with another token.`;
 }
 
-async function post(path: string, token?: string): Promise<void> {
-  const headers = token ? { ...CSRF_HEADER, Authorization: `Bearer ${token}` } : CSRF_HEADER;
+async function post(path: string, headers: HeadersInit = {}): Promise<Response> {
   const response = await transport.fetch(new Request(path, { method: "POST", headers }));
   if (!response.ok) {
     const problem: Schemas["Problem"] = await response.json();
     throw new ApiError(problem.detail, problem.status, problem.cure);
   }
-  // Nothing that one login has loaded may be shown to the next.
-  await queryClient.resetQueries();
+  return response;
 }
 
-export const logIn = (token: string) => post("/login", token);
-export const logOut = () => post("/logout");
+export async function logIn(token: string) {
+  const response = await post("/login", { Authorization: `Bearer ${token}` });
+  const { key }: { key: string } = await response.json();
+  beginLogin(key);
+}
+
+export async function logOut() {
+  await post("/logout").catch((error: Error) => {
+    // The login has ended already.
+    if (!(error instanceof ApiError && error.status === 401)) throw error;
+  });
+  endLogin();
+}

@@ -23,10 +23,13 @@ const SNAPSHOT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}";
 export function CloneDialog({
   subject,
   snapshot,
+  target,
   compute,
 }: {
   subject: Subject;
   snapshot: string;
+  /** The snapshot as NAME#ID. */
+  target: string;
   compute: boolean;
 }) {
   const { vm, disk } = subject;
@@ -63,11 +66,11 @@ export function CloneDialog({
     created?: string | undefined;
     warnings?: string[] | undefined;
   }> {
-    const params = { path: snapshotPath(disk, snapshot) };
+    const params = { path: snapshotPath(disk, target) };
     if (vm) {
       const { clones, warnings } = await result(
         longApi.POST("/vms/{vm}/snapshots/{snapshot}/clones", {
-          params: { path: { vm: vm.name, snapshot } },
+          params: { path: { vm: vm.name, snapshot: target } },
           body: { name, full, instant, targetPool, count: many, continueSeries, ...identity.body },
         }),
       );

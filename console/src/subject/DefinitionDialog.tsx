@@ -6,10 +6,17 @@ import { STATIC } from "../api/queries";
 import { Dialog } from "../ui/dialogs";
 import { Loaded } from "../ui/states";
 
-export function DefinitionDialog({ vm, snapshot }: { vm: string; snapshot: string }) {
-  const params = { path: { vm, snapshot } };
+type Props = {
+  vm: string;
+  snapshot: string;
+  /** The snapshot as NAME#ID. */
+  target: string;
+};
+
+export function DefinitionDialog({ vm, snapshot, target }: Props) {
+  const params = { path: { vm, snapshot: target } };
   const query = useQuery({
-    queryKey: ["definition", vm, snapshot],
+    queryKey: ["definition", vm, target],
     ...STATIC,
     gcTime: 0,
     queryFn: () => result(api.GET("/vms/{vm}/snapshots/{snapshot}/definition", { params })),

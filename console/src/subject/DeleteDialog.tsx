@@ -13,7 +13,7 @@ import { useFlag } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { DeletePreview, previewQuery } from "./DeletePreview";
 import { disksOf, storedParts, usePool } from "./subject";
-import { address, type Part, undeleteDisk, undeleteSnapshots } from "./undo";
+import { address, type Part, reference, undeleteDisk, undeleteSnapshots } from "./undo";
 
 const DISK = "/pools/{pool}/disks/{disk}";
 const VM_DISKS = "/vms/{vm}/disks";
@@ -67,7 +67,7 @@ function heldWarning(heldBytes: number | null | undefined): string[] {
 type Props = { parts: Part[]; hasCompute: boolean; onDeleted: () => void };
 
 export function DeleteSnapshotsDialog({ parts, hasCompute, onDeleted }: Props) {
-  const snapshots = parts.map(address);
+  const snapshots = parts.map(reference);
   const names = [...new Set(parts.map((part) => part.name))];
   const what = names.length === 1 ? `${names[0]}` : count(names.length, "snapshot");
   const query = useQuery(previewQuery(snapshots));
@@ -102,7 +102,7 @@ export function DeleteSnapshotsDialog({ parts, hasCompute, onDeleted }: Props) {
       title={`Delete ${what}`}
       submitLabel="Delete"
       destructive
-      command={command("snapshot delete", snapshots, option("--grace", grace))}
+      command={command("snapshot delete", parts.map(address), option("--grace", grace))}
       ready={query.isSuccess}
       run={run}
     >

@@ -12,10 +12,17 @@ import { Note, Warnings } from "../ui/states";
 
 const REVERT = "/vms/{vm}/snapshots/{snapshot}/revert";
 
+type Props = {
+  vm: string;
+  name: string;
+  /** The snapshot as NAME#ID. */
+  target: string;
+};
+
 /** Reverts a VM whose disks were left in place. The plan shows the paths before any is written. */
-export function OriginalRevertDialog({ vm, name }: { vm: string; name: string }) {
+export function OriginalRevertDialog({ vm, name, target }: Props) {
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
-  const params = { path: { vm, snapshot: name } };
+  const params = { path: { vm, snapshot: target } };
   const body = { toOriginal: true, exclude };
   const plan = usePlan(
     body,

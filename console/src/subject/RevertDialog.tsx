@@ -28,17 +28,22 @@ type Options = { restart: boolean; resume: boolean; restoreDefinition: boolean }
 type Prediction = { disks: Preview[]; omitted: string[]; fetchFrom?: string | null };
 
 /** What the revert does. It fails if the revert would be refused. */
-async function preview(subject: Subject, snapshot: string, options: Options): Promise<Prediction> {
+async function preview(
+  subject: Subject,
+  snapshot: string,
+  target: string,
+  options: Options,
+): Promise<Prediction> {
   const { vm, disk } = subject;
   if (!vm) {
-    const params = { path: snapshotPath(disk, snapshot) };
+    const params = { path: snapshotPath(disk, target) };
     const request = api.POST(REVERT, { params, body: { dryRun: true } });
     return { disks: [await resultWith("discardsChanges", request)], omitted: [] };
   }
   const body = { dryRun: true, ...options };
   const plan = await resultWith(
     "needsConfirmation",
-    api.POST(VM_REVERT, { params: { path: { vm: vm.name, snapshot } }, body }),
+    api.POST(VM_REVERT, { params: { path: { vm: vm.name, snapshot: target } }, body }),
   );
   if (plan.refusal) {
     throw new ApiError(plan.refusal.detail, plan.refusal.status, plan.refusal.cure ?? undefined);
@@ -93,7 +98,14 @@ function Consequence({ previews, keep }: { previews: Preview[]; keep: boolean })
   );
 }
 
-export function RevertDialog({ subject, name }: { subject: Subject; name: string }) {
+type Props = {
+  subject: Subject;
+  name: string;
+  /** The snapshot as NAME#ID. */
+  target: string;
+};
+
+export function RevertDialog({ subject, name, target }: Props) {
   const { vm, disk } = subject;
   const running = isRunning(subject);
   const libvirt = vm?.address.startsWith("libvirt:");
@@ -106,11 +118,11 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
   const notAdmin = useRoleBlock("admin");
   const restart = running && !resume;
   const query = useQuery({
-    queryKey: ["revert-preview", subjectName(subject), name, resume, restoreDefinition],
+    queryKey: ["revert-preview", subjectName(subject), target, resume, restoreDefinition],
     gcTime: 0,
     // The preview of a state that the VM lacks lists its destinations.
     ...(vm && !snapshot ? STATIC : {}),
-    queryFn: () => preview(subject, name, { restart, resume, restoreDefinition }),
+    queryFn: () => preview(subject, name, target, { restart, resume, restoreDefinition }),
   });
   const [keep, keepInput] = useFlag(true);
   const [keepName, keepNameInput] = useText(useNameFromTime("before-revert"));
@@ -120,12 +132,12 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
     const { warnings } = vm
       ? await result(
           longApi.POST(VM_REVERT, {
-            params: { path: { vm: vm.name, snapshot: name } },
+            params: { path: { vm: vm.name, snapshot: target } },
             body: { keepAs, restart, resume, restoreDefinition },
           }),
         )
       : await result(
-          longApi.POST(REVERT, { params: { path: snapshotPath(disk, name) }, body: { keepAs } }),
+          longApi.POST(REVERT, { params: { path: snapshotPath(disk, target) }, body: { keepAs } }),
         );
     return {
       text: `Reverted to ${name}.${keepAs ? ` The previous state is ${keepAs}.` : ""}`,

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Group } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useLocation } from "wouter";
-import { diskPath, diskUrl, vmUrl } from "../api/address";
+import { diskPath, diskUrl, vmUrl, withId } from "../api/address";
 import type { Schemas } from "../api/client";
 import { vmSpaceQuery } from "../api/queries";
 import { repositoryUrl } from "../backup/repositoryDialogs";
@@ -49,6 +50,7 @@ export function StateRow(props: Props) {
   });
   const space = state.local ? spaces.data?.find(({ name }) => name === state.name) : undefined;
   const freed = space?.freedIfDeletedBytes;
+  const target = withId(state.name, state.id);
   const files = filesUrl(props, replicas);
   const location = state.destinations[0] ?? (vm.mirrored ? diskPath(disk).pool : undefined);
   return (
@@ -73,9 +75,9 @@ export function StateRow(props: Props) {
           needs={vm.mirrored ? "admin" : undefined}
           dialog={
             vm.mirrored ? (
-              <OriginalRevertDialog vm={vm.name} name={state.selector} />
+              <OriginalRevertDialog vm={vm.name} name={state.selector} target={target} />
             ) : (
-              <RevertDialog subject={{ vm, disk }} name={state.selector} />
+              <RevertDialog subject={{ vm, disk }} name={state.selector} target={target} />
             )
           }
         >

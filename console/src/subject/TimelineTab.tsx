@@ -58,7 +58,7 @@ function Picture({ timeline, ...subject }: Props & { timeline: Schemas["VmTimeli
       )
     : [];
   const [longest] = missed.toSorted((a, b) => b.to - b.from - (a.to - a.from));
-  const selected = states.find(({ selector }) => selector === params.get("state"));
+  const selected = states.find(({ id }) => id === params.get("state"));
   const local = states.filter((state) => state.local);
   const lanes = [
     ...(subject.vm.direct && local.length === 0
@@ -91,7 +91,7 @@ function Picture({ timeline, ...subject }: Props & { timeline: Schemas["VmTimeli
             from={from}
             to={to}
             selected={selected}
-            onSelect={({ selector }) => change({ state: selector })}
+            onSelect={({ id }) => change({ state: id })}
           />
         )}
         {longest && (

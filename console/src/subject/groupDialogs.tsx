@@ -14,17 +14,19 @@ import { useGrace } from "./DeleteDialog";
 import { DeletePreview } from "./DeletePreview";
 import { useNameFromTime } from "./TakeDialog";
 
-type Group = { vms: string[] };
-type GroupSnapshot = Group & { snapshot: string; disk: string };
+/** `targets` has the VMs as NAME#ID. */
+type Group = { vms: string[]; targets: string[] };
+/** `target` is the snapshot as NAME#ID. */
+type GroupSnapshot = { vms: string[]; snapshot: string; target: string; disk: string };
 
 const SNAPSHOT = "/vm-group/snapshots/{snapshot}";
 
-export function SnapshotGroupDialog({ vms }: Group) {
+export function SnapshotGroupDialog({ vms, targets }: Group) {
   const [name, nameInput] = useText(useNameFromTime("manual"));
   const [quiesce, quiesceInput] = useFlag();
   async function run() {
     const { warnings } = await result(
-      longApi.POST("/vm-group/snapshots", { body: { vms, name, quiesce } }),
+      longApi.POST("/vm-group/snapshots", { body: { vms: targets, name, quiesce } }),
     );
     return { text: `Took the snapshot ${name} of ${vms.join(", ")}.`, warnings };
   }
@@ -45,9 +47,9 @@ export function SnapshotGroupDialog({ vms }: Group) {
   );
 }
 
-export function ProtectGroupDialog({ vms }: Group) {
+export function ProtectGroupDialog({ vms, targets }: Group) {
   const [keep, keepInput] = useText();
-  const body = { vms, keep: keep || undefined };
+  const body = { vms: targets, keep: keep || undefined };
   const protect = (dryRun: boolean) =>
     result((dryRun ? api : longApi).POST("/vm-group/protection", { body: { ...body, dryRun } }));
   const plan = usePlan(
@@ -100,9 +102,9 @@ export function ProtectGroupDialog({ vms }: Group) {
   );
 }
 
-function RevertGroupDialog({ vms, snapshot }: GroupSnapshot) {
+function RevertGroupDialog({ vms, snapshot, target }: GroupSnapshot) {
   const keepAs = useNameFromTime("before-revert");
-  const params = { path: { snapshot } };
+  const params = { path: { snapshot: target } };
   const body = { vms, keepAs, restart: true };
   const revert = (dryRun: boolean) =>
     result(
@@ -153,12 +155,12 @@ function RevertGroupDialog({ vms, snapshot }: GroupSnapshot) {
   );
 }
 
-function CloneGroupDialog({ vms, snapshot }: GroupSnapshot) {
+function CloneGroupDialog({ vms, snapshot, target }: GroupSnapshot) {
   const [prefix, prefixInput] = useText("test");
   const clones = vms.map((vm) => `${prefix}-${vm}`).join(", ");
   async function run() {
     const { warnings } = await result(
-      longApi.POST("/vm-group/clones", { body: { vms, snapshot, names: [prefix] } }),
+      longApi.POST("/vm-group/clones", { body: { vms, snapshot: target, names: [prefix] } }),
     );
     return { text: `Created ${clones}.`, warnings, page: "/" };
   }
@@ -181,12 +183,12 @@ function CloneGroupDialog({ vms, snapshot }: GroupSnapshot) {
   );
 }
 
-function DeleteGroupDialog({ vms, snapshot, disk }: GroupSnapshot) {
+function DeleteGroupDialog({ vms, snapshot, target, disk }: GroupSnapshot) {
   const [grace, graceField] = useGrace(disk, true);
   const remove = (dryRun: boolean) =>
     result(
       (dryRun ? api : longApi).DELETE(SNAPSHOT, {
-        params: { path: { snapshot }, query: { vms, grace, dryRun } },
+        params: { path: { snapshot: target }, query: { vms, grace, dryRun } },
       }),
     );
   const plan = usePlan(

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-import { diskPath, snapshotPath } from "../api/address";
+import { diskPath, snapshotPath, withId } from "../api/address";
 import { api, result } from "../api/client";
 import { count } from "../format/units";
 import type { Notice } from "../ui/notices";
 
 /** A snapshot of one disk. */
-export type Part = { disk: string; name: string };
+export type Part = { disk: string; name: string; id?: string };
 
 export const address = ({ disk, name }: Part) => `${disk}@${name}`;
+
+/** The address for a request. */
+export const reference = (part: Part) => withId(address(part), part.id);
 
 /** Applies a change to each part in turn. If one fails, the error says which were changed. */
 export async function forEachPart(
@@ -15,7 +18,7 @@ export async function forEachPart(
   change: (path: ReturnType<typeof snapshotPath>) => Promise<unknown>,
 ) {
   for (const [index, part] of parts.entries()) {
-    await change(snapshotPath(part.disk, part.name)).catch((error: Error) => {
+    await change(snapshotPath(part.disk, withId(part.name, part.id))).catch((error: Error) => {
       if (index > 0)
         error.message += ` (already done: ${parts.slice(0, index).map(address).join(", ")})`;
       throw error;

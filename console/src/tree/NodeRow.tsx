@@ -16,8 +16,12 @@ import type { Marker } from "./Lanes";
 
 export type Node = Schemas["SnapshotNode"];
 
-export function isOwnSnapshot(node: Node, { disk }: Subject): node is Node & { name: string } {
-  return node.role === "snapshot" && node.disk === disk && node.name !== null;
+export type SnapshotNode = Node & { name: string; snapshotId: string };
+
+export function isOwnSnapshot(node: Node, { disk }: Subject): node is SnapshotNode {
+  return (
+    node.role === "snapshot" && node.disk === disk && node.name !== null && node.snapshotId !== null
+  );
 }
 
 export function markerOf(node: Node): Marker {

@@ -2,7 +2,7 @@
 
 import { CloseButton, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { diskPath } from "../api/address";
+import { diskPath, withId } from "../api/address";
 import { message } from "../format/message";
 import { count, stateTime } from "../format/units";
 import { BootTestDialog } from "../protection/BootTestDialog";
@@ -16,15 +16,13 @@ import { GroupMenu } from "../subject/groupDialogs";
 import { DescribeDialog, HoldDialog, ReleaseDialog, RenameDialog } from "../subject/labelDialogs";
 import { OriginalRevertDialog } from "../subject/OriginalRevertDialog";
 import { RevertDialog } from "../subject/RevertDialog";
-import { disksWith, type Subject, vmSnapshot } from "../subject/subject";
+import { type Subject, vmSnapshot } from "../subject/subject";
 import { CONSISTENCY } from "../subject/tags";
-import { address, type Part } from "../subject/undo";
+import { type Part, reference } from "../subject/undo";
 import { ActionButton } from "../ui/ActionButton";
 import { Bytes, Card, Facts } from "../ui/page";
 import { Loaded, Note } from "../ui/states";
-import { type Node, origin } from "./NodeRow";
-
-type Snapshot = Node & { name: string };
+import { type Node, origin, type SnapshotNode } from "./NodeRow";
 
 function Summary({ nodes, mirrored }: { nodes: Node[]; mirrored: boolean }) {
   const here = nodes.find((node) => node.youAreHere);
@@ -63,15 +61,19 @@ function SnapshotActions({
   parts,
 }: {
   subject: Subject;
-  node: Snapshot;
+  node: SnapshotNode;
   parts: Part[];
 }) {
   const { name, hold } = node;
+  const target = withId(name, node.snapshotId);
   const whole = vmSnapshot(subject, name);
+  const changed =
+    Object.keys(whole?.snapshotIds ?? {}).length > parts.length &&
+    "It has changed on another disk since you selected it. Clear the selection, and select it again.";
   const partial =
     subject.vm &&
     (whole
-      ? whole.problem && message(whole.problem)
+      ? changed || (whole.problem && message(whole.problem))
       : "This is a snapshot of one disk, not of the VM. Open that disk's page.");
   const compute = node.kind === "compute";
   const storageOnly =
@@ -83,9 +85,9 @@ function SnapshotActions({
         blocked={partial}
         dialog={
           subject.vm?.mirrored ? (
-            <OriginalRevertDialog vm={subject.vm.name} name={name} />
+            <OriginalRevertDialog vm={subject.vm.name} name={name} target={target} />
           ) : (
-            <RevertDialog subject={subject} name={name} />
+            <RevertDialog subject={subject} name={name} target={target} />
           )
         }
       >
@@ -93,11 +95,13 @@ function SnapshotActions({
       </ActionButton>
       <ActionButton
         blocked={partial}
-        dialog={<CloneDialog subject={subject} snapshot={name} compute={compute} />}
+        dialog={<CloneDialog subject={subject} snapshot={name} target={target} compute={compute} />}
       >
         Clone
       </ActionButton>
-      {whole?.group && <GroupMenu vms={whole.group} snapshot={name} disk={subject.disk} />}
+      {whole?.group && (
+        <GroupMenu vms={whole.group} snapshot={name} target={target} disk={subject.disk} />
+      )}
       <ActionButton
         blocked={storageOnly}
         dialog={
@@ -120,14 +124,14 @@ function SnapshotActions({
         <>
           <ActionButton
             blocked={partial}
-            dialog={<BootTestDialog vm={subject.vm.name} snapshot={name} />}
+            dialog={<BootTestDialog vm={subject.vm.name} snapshot={name} target={target} />}
           >
             Test boot
           </ActionButton>
           <ActionButton
             needs="admin"
             blocked={partial}
-            dialog={<DefinitionDialog vm={subject.vm.name} snapshot={name} />}
+            dialog={<DefinitionDialog vm={subject.vm.name} snapshot={name} target={target} />}
           >
             Definition
           </ActionButton>
@@ -143,7 +147,7 @@ function SnapshotFacts({
   author,
 }: {
   subject: Subject;
-  node: Snapshot;
+  node: SnapshotNode;
   author: string | undefined;
 }) {
   const whole = vmSnapshot(subject, node.name);
@@ -182,18 +186,17 @@ function SnapshotFacts({
 type Props = {
   subject: Subject;
   nodes: Node[];
-  selected: Snapshot[];
+  selected: SnapshotNode[];
+  /** The selected snapshots, on all disks that an action covers. */
+  parts: Part[];
   authors: Map<string, string>;
   onClear: () => void;
 };
 
-export function SelectionPanel({ subject, nodes, selected, authors, onClear }: Props) {
-  const parts = selected.flatMap(({ name }) =>
-    disksWith(subject, name).map((disk) => ({ disk, name })),
-  );
+export function SelectionPanel({ subject, nodes, selected, parts, authors, onClear }: Props) {
   const held = selected.filter((node) => node.hold).map((node) => node.name);
   const preview = useQuery({
-    ...previewQuery(parts.map(address)),
+    ...previewQuery(parts.map(reference)),
     enabled: parts.length > 0 && held.length === 0,
   });
   const [first] = selected;

@@ -19,7 +19,7 @@ import { isOwnSnapshot, markerOf, type Node, NodeRow } from "./NodeRow";
 import { newestFirst } from "./order";
 import { SelectionPanel } from "./SelectionPanel";
 import { search } from "./search";
-import { decodeSelection, encodeSelection } from "./selection";
+import { useSelection } from "./useSelection";
 
 const REVEAL = 100;
 /** A tree with more rows scrolls inside its card. */
@@ -74,16 +74,21 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
   const deleted = useDeleted(subject);
 
   const selectable = nodes.filter((node) => isOwnSnapshot(node, subject));
-  const names = selectable.map((node) => node.name);
-  const selection = decodeSelection(params, names);
-  const setSelection = (next: Iterable<string>) => change(encodeSelection(new Set(next), names));
+  const {
+    selected: selection,
+    parts,
+    setSelected: setSelection,
+  } = useSelection(
+    subject,
+    selectable.map(({ snapshotId, name }) => ({ id: snapshotId, name })),
+  );
   const alone = selection.size === 1;
 
   const rows = layOut(nodes, {
     isHere: (node) => node.youAreHere,
     startsClone: (node, parent) => node.disk !== parent.disk && node.disk !== subject.disk,
     isPlain: (node) =>
-      !node.hold && !node.recoverable && !(alone && selection.has(node.name ?? "")),
+      !node.hold && !node.recoverable && !(alone && selection.has(node.snapshotId ?? "")),
     revealed: (group) => revealed[group] ?? 0,
   });
   const passing = passingLanes(rows);
@@ -93,22 +98,24 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
   const long = rows.length > LONG;
   const list = useInitialScroll(long && !found);
 
-  function select(name: string, how: "only" | "toggle" | "range") {
+  function select(id: string, how: "only" | "toggle" | "range") {
     const shown = found ?? rows.flatMap((row) => (row.kind === "node" ? row.node : row.hidden));
-    const order = shown.filter((node) => isOwnSnapshot(node, subject)).map((node) => node.name);
-    const ends = [order.indexOf(anchor.current ?? name), order.indexOf(name)];
-    anchor.current = name;
-    if (how === "only") setSelection([name]);
+    const order = shown
+      .filter((node) => isOwnSnapshot(node, subject))
+      .map((node) => node.snapshotId);
+    const ends = [order.indexOf(anchor.current ?? id), order.indexOf(id)];
+    anchor.current = id;
+    if (how === "only") setSelection([id]);
     else if (how === "range" && !ends.includes(-1))
       setSelection([...selection, ...order.slice(Math.min(...ends), Math.max(...ends) + 1)]);
     else
       setSelection(
-        selection.has(name) ? [...selection].filter((each) => each !== name) : [...selection, name],
+        selection.has(id) ? [...selection].filter((each) => each !== id) : [...selection, id],
       );
   }
 
   function nodeRow(node: Node, lanes: ReactNode) {
-    const { id, name, recoverable, disk } = node;
+    const { id, snapshotId, name, recoverable, disk } = node;
     const own = disk === subject.disk;
     return (
       <NodeRow
@@ -116,7 +123,7 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
         node={node}
         subject={subject}
         lanes={lanes}
-        selected={selection.has(name ?? "")}
+        selected={selection.has(snapshotId ?? "")}
         author={own ? authors.get(name ?? "") : undefined}
         recoverable={deleted.filter(
           (each) =>
@@ -124,18 +131,20 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
             each.name === recoverable?.name &&
             (each.disk !== disk || each.until === recoverable.until),
         )}
-        onSelect={(how) => select(name ?? "", how)}
+        onSelect={(how) => select(snapshotId ?? "", how)}
       />
     );
   }
 
-  const actions = (names.length > 1 || text !== "") && (
+  const actions = (selectable.length > 1 || text !== "") && (
     <>
       <Button
         variant="subtle"
         size="xs"
         onClick={() =>
-          setSelection(selection.size > 0 ? [] : (found?.map((node) => node.name) ?? names))
+          setSelection(
+            selection.size > 0 ? [] : (found ?? selectable).map((node) => node.snapshotId),
+          )
         }
       >
         {selection.size > 0 ? "Clear selection" : found ? "Select all matches" : "Select all"}
@@ -155,8 +164,8 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
     <div className={selection.size > 0 ? "with-panel selecting" : "with-panel"}>
       <Card
         title={
-          names.length > 0
-            ? `${count(names.length, "snapshot")} of ${subject.disk}`
+          selectable.length > 0
+            ? `${count(selectable.length, "snapshot")} of ${subject.disk}`
             : "No snapshots yet"
         }
         actions={actions}
@@ -180,7 +189,7 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
               const lanes = <Lanes row={row} passing={passing[index] ?? []} marker={marker} />;
               if (row.kind === "node") return nodeRow(row.node, lanes);
               const chosen = row.hidden.filter(
-                (node) => isOwnSnapshot(node, subject) && selection.has(node.name),
+                (node) => isOwnSnapshot(node, subject) && selection.has(node.snapshotId),
               ).length;
               const times = [row.hidden[0], row.hidden.at(-1)].map(
                 (node) => node && timestamp(node.created),
@@ -225,7 +234,8 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
       <SelectionPanel
         subject={subject}
         nodes={nodes}
-        selected={selectable.filter((node) => selection.has(node.name))}
+        selected={selectable.filter((node) => selection.has(node.snapshotId))}
+        parts={parts}
         authors={authors}
         onClear={() => setSelection([])}
       />

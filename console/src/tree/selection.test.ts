@@ -1,26 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 import { expect, test } from "vitest";
-import { decodeSelection, encodeSelection } from "./selection";
+import { byId, fromUrl, partsOf, select, toUrl, withVmIds } from "./selection";
 
-const NAMES = Array.from({ length: 2000 }, (_, i) => `s${i}`);
+const NONE = new Map();
 
-function url(selection: Set<string>): URLSearchParams {
-  const entries = Object.entries(encodeSelection(selection, NAMES));
-  return new URLSearchParams(
-    entries.flatMap(([name, values]) => values.map((value) => [name, value])),
-  );
-}
+test("a selection of thousands stays whole, and out of the URL", () => {
+  const ids = Array.from({ length: 5000 }, (_, i) => `id${i}`);
+  const selection = select(ids, NONE);
 
-test("a large selection makes a short URL, and comes back whole", () => {
-  const selection = new Set(["s0", ...NAMES.slice(2)]);
-
-  expect(url(selection).toString()).toBe("select=s0&from=s2&to=s1999");
-  expect(decodeSelection(url(selection), NAMES)).toEqual(selection);
+  expect([...selection.keys()]).toEqual(ids);
+  expect(toUrl(selection)).toEqual([]);
 });
 
-test("a range whose end was deleted selects nothing", () => {
-  const params = url(new Set(NAMES.slice(5, 50)));
+test("the URL does not select a new snapshot of the same name", () => {
+  const url = toUrl(select(fromUrl(["monday"], [{ id: "old", name: "monday" }]), NONE));
 
-  expect(decodeSelection(params, NAMES.slice(0, 49)).size).toBe(0);
-  expect(decodeSelection(params, NAMES.slice(6)).size).toBe(0);
+  expect(fromUrl(url, [{ id: "new", name: "monday" }])).toEqual(["old"]);
+});
+
+test("a snapshot that is taken again on another disk of the VM is not covered", () => {
+  const vm = (data: string) => byId([{ name: "s", snapshotIds: { "p/os": "a", "p/data": data } }]);
+  const snapshot = { id: "a", name: "s" };
+  const selection = withVmIds(withVmIds(select(["a"], NONE), byId([])), vm("b"));
+  const covered = (now: ReturnType<typeof vm>) =>
+    partsOf("p/os", snapshot, withVmIds(selection, now), now).map(({ id }) => id);
+
+  expect(covered(vm("b"))).toEqual(["a", "b"]);
+  expect(covered(vm("c"))).toEqual(["a"]);
 });

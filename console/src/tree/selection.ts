@@ -1,34 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
+import type { Schemas } from "../api/client";
+import type { Part } from "../subject/undo";
 
-/** Longer runs of selected snapshots appear in the URL as their two ends. */
-const LONGEST_LIST = 8;
+export type Snapshot = { id: string; name: string };
 
-/** The URL parameters for a selection among `names`. */
-export function encodeSelection(selection: Set<string>, names: string[]) {
-  const encoded = { select: [] as string[], from: [] as string[], to: [] as string[] };
-  let run: string[] = [];
-  for (const name of [...names, undefined]) {
-    if (name !== undefined && selection.has(name)) {
-      run.push(name);
-      continue;
-    }
-    if (run.length > LONGEST_LIST) {
-      encoded.from.push(...run.slice(0, 1));
-      encoded.to.push(...run.slice(-1));
-    } else {
-      encoded.select.push(...run);
-    }
-    run = [];
-  }
-  return encoded;
+type VmSnapshot = Pick<Schemas["VmSnapshot"], "name" | "snapshotIds">;
+
+/**
+ * The ids of the selected snapshots. Each has the ids of its VM snapshot on all disks, as they were
+ * first known, so that no snapshot that is taken later joins the selection.
+ */
+export type Selection = ReadonlyMap<string, string[] | undefined>;
+
+/** A longer selection is not in the URL, and ends with a reload. */
+const MOST_IN_URL = 50;
+
+export const toUrl = (selection: Selection) =>
+  selection.size > MOST_IN_URL ? [] : [...selection.keys()];
+
+/** A link may also have names. They stand for the snapshots that have them when it is opened. */
+export function fromUrl(values: string[], snapshots: Snapshot[]): string[] {
+  return values.map((value) => snapshots.find(({ name }) => name === value)?.id ?? value);
 }
 
-/** The selected names that still exist. A range that has lost an end selects nothing. */
-export function decodeSelection(params: URLSearchParams, names: string[]): Set<string> {
-  const ends = params.getAll("to");
-  const ranges = params.getAll("from").flatMap((from, index) => {
-    const first = names.indexOf(from);
-    return first < 0 ? [] : names.slice(first, names.indexOf(ends[index] ?? "") + 1);
+export function select(ids: Iterable<string>, before: Selection): Selection {
+  return new Map([...ids].map((id) => [id, before.get(id)]));
+}
+
+export function byId(vmSnapshots: VmSnapshot[]): Map<string, VmSnapshot> {
+  return new Map(
+    vmSnapshots.flatMap((each) => Object.values(each.snapshotIds).map((id) => [id, each] as const)),
+  );
+}
+
+/** A VM may load later than its tree. Returns the same selection if nothing was missing. */
+export function withVmIds(selection: Selection, vm: Map<string, VmSnapshot>): Selection {
+  const found = [...selection].flatMap(([id, known]) => {
+    const whole = known ? undefined : vm.get(id);
+    return whole ? [[id, Object.values(whole.snapshotIds)] as const] : [];
   });
-  return new Set([...params.getAll("select").filter((name) => names.includes(name)), ...ranges]);
+  return found.length > 0 ? new Map([...selection, ...found]) : selection;
+}
+
+/** What an action on a selected snapshot of `disk` covers. */
+export function partsOf(
+  disk: string,
+  { id, name }: Snapshot,
+  selection: Selection,
+  vm: Map<string, VmSnapshot>,
+): Part[] {
+  const others = Object.entries(vm.get(id)?.snapshotIds ?? {})
+    .filter(([, other]) => other !== id && selection.get(id)?.includes(other))
+    .map(([disk, id]) => ({ disk, name, id }));
+  return [{ disk, name, id }, ...others];
 }

@@ -70,12 +70,13 @@ public final class ConsoleHandler implements HttpHandler {
     }
     if (exchange.method().equals("POST") && (path.equals("/login") || path.equals("/logout"))) {
       site.requireOwnPage(exchange);
+      String body = "{}";
       if (path.equals("/login")) {
-        logins.logInWithToken(exchange);
+        body = "{\"key\":\"%s\"}".formatted(logins.logInWithToken(exchange));
       } else {
         logins.logOut(exchange);
       }
-      exchange.send(200, "application/json", "{}".getBytes(UTF_8));
+      exchange.send(200, "application/json", body.getBytes(UTF_8));
       return true;
     }
     if (!exchange.method().equals("GET")) {
@@ -86,10 +87,13 @@ public final class ConsoleHandler implements HttpHandler {
     }
     site.requireOwnHost(exchange);
     List<String> code = exchange.query().getOrDefault("code", List.of());
-    if (path.equals("/login")
-        && code.size() == 1
-        && logins.logInWithCode(exchange, code.getFirst())) {
-      exchange.setHeader("Location", "/").send(303, "text/plain", new byte[0]);
+    String key =
+        path.equals("/login") && code.size() == 1
+            ? logins.logInWithCode(exchange, code.getFirst())
+            : null;
+    if (key != null) {
+      // A browser sends a fragment to no server.
+      exchange.setHeader("Location", "/#key=" + key).send(303, "text/plain", new byte[0]);
     } else {
       files.sendIndex(exchange.setHeader("Content-Security-Policy", PAGE_POLICY));
     }

@@ -14,7 +14,8 @@ import java.time.InstantSource;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Authenticates a listener's requests by a bearer token or by the console's cookie.
+/// Authenticates a listener's requests by a bearer token or by the console's cookie together with
+/// the [page's key][PageKeys].
 ///
 /// Logins are kept in memory, so a restart ends them. A login that was made with a token checks
 /// that token on each request. Thread-safe.
@@ -32,6 +33,7 @@ public final class ConsoleLogins implements Authenticator {
   private final TokenAuthenticator tokens;
   private final Secrets<Credential> codes;
   private final Secrets<Credential> logins;
+  private final PageKeys pageKeys = new PageKeys();
 
   public ConsoleLogins(Site site, TokenAuthenticator tokens, InstantSource clock) {
     this.site = site;
@@ -49,59 +51,75 @@ public final class ConsoleLogins implements Authenticator {
     return codes.add(URL);
   }
 
-  /// Sets the cookie if the code is valid.
-  boolean logInWithCode(HttpExchange exchange, String code) {
-    if (codes.take(code) == null) {
-      return false;
-    }
-    setCookie(exchange, logins.add(URL), LOGIN_LIFETIME);
-    return true;
+  /// Sets the cookie and returns the page's key; null if the code is not valid.
+  @Nullable String logInWithCode(HttpExchange exchange, String code) {
+    return codes.take(code) == null ? null : logIn(exchange, URL);
   }
 
-  /// Sets the cookie for the request's bearer token.
+  /// Sets the cookie for the request's bearer token, and returns the page's key.
   ///
   /// @throws ApiException if the token is not valid
-  void logInWithToken(HttpExchange exchange) {
+  String logInWithToken(HttpExchange exchange) {
     String token = TokenAuthenticator.bearer(exchange);
     tokens.authenticate(exchange, token).close();
-    setCookie(exchange, logins.add(new Credential(token)), LOGIN_LIFETIME);
+    return logIn(exchange, new Credential(token));
+  }
+
+  private String logIn(HttpExchange exchange, Credential credential) {
+    String cookie = logins.add(credential);
+    setCookie(exchange, cookie, LOGIN_LIFETIME);
+    return pageKeys.of(cookie);
   }
 
   void logOut(HttpExchange exchange) {
-    logins.take(cookie(exchange));
+    String cookie = cookie(exchange);
+    requirePageKey(exchange, cookie);
+    logins.take(cookie);
     setCookie(exchange, "", Duration.ZERO);
   }
 
   @Override
   public Login authenticate(HttpExchange exchange) {
-    String key = cookie(exchange);
-    if (key.isEmpty() || exchange.header("Authorization") != null) {
+    String cookie = cookie(exchange);
+    if (cookie.isEmpty() || exchange.header("Authorization") != null) {
       return tokens.authenticate(exchange);
     }
     site.requireOwnPage(exchange);
-    String token = require(key).token;
+    requirePageKey(exchange, cookie);
+    String token = require(cookie).token;
     if (token == null) {
       Caller caller = Caller.trusted(System.getProperty("user.name", ""), Channel.CONSOLE);
-      return new Login(caller, () -> require(key), () -> {});
+      return new Login(caller, () -> require(cookie), () -> {});
     }
     try {
       Login login = tokens.authenticate(exchange, token);
       Runnable check =
           () -> {
-            require(key);
+            require(cookie);
             login.check().run();
           };
       return new Login(login.caller(), check, login.release());
     } catch (ApiException e) {
       if (e.problem().status() == 401) {
-        logins.take(key);
+        logins.take(cookie);
       }
       throw e;
     }
   }
 
-  private Credential require(String key) {
-    Credential credential = logins.get(key);
+  private void requirePageKey(HttpExchange exchange, String cookie) {
+    if (!pageKeys.isShown(exchange, cookie)) {
+      throw new ApiException(
+          Problem.of(
+              401,
+              "unauthorized",
+              "the console's cookie is valid only with the key of its page",
+              "Log in again. Programs use a token: varve token create NAME --role ROLE"));
+    }
+  }
+
+  private Credential require(String cookie) {
+    Credential credential = logins.get(cookie);
     if (credential == null) {
       throw new ApiException(
           Problem.of(401, "unauthorized", "the login has ended", "Log in again."));
@@ -114,11 +132,11 @@ public final class ConsoleLogins implements Authenticator {
     return Objects.requireNonNullElse(exchange.cookie(site.cookieName()), "");
   }
 
-  private void setCookie(HttpExchange exchange, String key, Duration lifetime) {
+  private void setCookie(HttpExchange exchange, String value, Duration lifetime) {
     exchange.setHeader(
         "Set-Cookie",
         "%s=%s; Path=/; Max-Age=%d; HttpOnly; SameSite=Strict%s"
             .formatted(
-                site.cookieName(), key, lifetime.toSeconds(), site.https() ? "; Secure" : ""));
+                site.cookieName(), value, lifetime.toSeconds(), site.https() ? "; Secure" : ""));
   }
 }

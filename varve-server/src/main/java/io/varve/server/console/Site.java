@@ -16,8 +16,9 @@ import java.util.regex.Pattern;
 /// @param names the host names that browsers may use; `*.` stands for one label. An IP address is
 ///   always accepted, because DNS rebinding needs a name
 public record Site(boolean https, int port, Set<String> names) {
-  /// Another origin cannot set this header without a CORS preflight, which the server never grants.
-  static final String CSRF_HEADER = "X-Varve-Console";
+  /// Has the [page's key][PageKeys]. Another origin cannot set it without a CORS preflight, which
+  /// the server never grants.
+  static final String PAGE_HEADER = "X-Varve-Console";
 
   private static final Pattern HOST = Pattern.compile("([a-z0-9._-]+|\\[[0-9a-f:.]+])(:\\d+)?");
   private static final Pattern ADDRESS = Pattern.compile("(\\d{1,3}\\.){3}\\d{1,3}|\\[.*");
@@ -54,7 +55,7 @@ public record Site(boolean https, int port, Set<String> names) {
         (origin != null
                 && !origin.equalsIgnoreCase((https ? "https://" : "http://") + host(exchange)))
             || (source != null && !source.equals("same-origin") && !source.equals("none"));
-    if (foreign || (!exchange.method().equals("GET") && exchange.header(CSRF_HEADER) == null)) {
+    if (foreign || (!exchange.method().equals("GET") && exchange.header(PAGE_HEADER) == null)) {
       throw forbidden(
           "a console login is valid only for requests of the console's own page",
           "Programs use a token: varve token create NAME --role ROLE");

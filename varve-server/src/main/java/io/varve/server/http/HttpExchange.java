@@ -26,11 +26,13 @@ public final class HttpExchange {
   private final Request request;
   private final Response response;
   private final OpenConnections connections;
+  private @Nullable String query;
 
   HttpExchange(Request request, Response response, OpenConnections connections) {
     this.request = request;
     this.response = response;
     this.connections = connections;
+    this.query = request.getHttpURI().getQuery();
   }
 
   /// The socket, beneath TLS.
@@ -48,12 +50,28 @@ public final class HttpExchange {
     return Objects.requireNonNullElse(request.getHttpURI().getPath(), "");
   }
 
+  /// The path and the query, with their percent-encoding.
+  public String target() {
+    return query == null ? path() : path() + "?" + query;
+  }
+
+  /// Removes the last parameter from the query and returns its value as it was sent. Null if it has
+  /// another name.
+  public @Nullable String takeLastParameter(String name) {
+    String all = Objects.requireNonNullElse(query, "");
+    int start = all.lastIndexOf('&') + 1;
+    if (!all.startsWith(name + "=", start)) {
+      return null;
+    }
+    query = start == 0 ? null : all.substring(0, start - 1);
+    return all.substring(start + name.length() + 1);
+  }
+
   /// The decoded query parameters, in order.
   ///
   /// @throws IllegalArgumentException if the query is malformed
   public Map<String, List<String>> query() {
     Map<String, List<String>> parameters = new LinkedHashMap<>();
-    String query = request.getHttpURI().getQuery();
     if (query != null) {
       UrlEncoded.decodeTo(
           query,

@@ -2,6 +2,7 @@
 package io.varve.server.console;
 
 import static io.varve.server.http.LocalRequests.assertRefused;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.Channel;
@@ -20,6 +21,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -27,6 +29,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ConsoleLoginsTest {
   private static final String HOST = "Host: kvm1";
@@ -40,6 +43,7 @@ class ConsoleLoginsTest {
   private Instant now = EXPIRY.minusSeconds(3600);
   private ConsoleLogins logins;
   private String authorization;
+  private String key;
 
   @BeforeEach
   void createToken() throws IOException {
@@ -67,7 +71,8 @@ class ConsoleLoginsTest {
   }
 
   private boolean logInWithCode(String code) throws Exception {
-    return REQUESTS.send("GET", exchange -> logins.logInWithCode(exchange, code), HOST);
+    key = REQUESTS.send("GET", exchange -> logins.logInWithCode(exchange, code), HOST);
+    return key != null;
   }
 
   /// The header with which a browser returns the cookie of the last response.
@@ -75,14 +80,18 @@ class ConsoleLoginsTest {
     return REQUESTS.response().replaceFirst("(?s).*Set-(Cookie: [^;]*);.*", "$1");
   }
 
-  /// Logs in, and returns the [#cookie].
+  private String keyHeader() {
+    return "X-Varve-Console: " + key;
+  }
+
+  /// Logs in, and returns the headers that the page then sends.
   private String logIn(boolean withToken) throws Exception {
     if (withToken) {
-      post(logins::logInWithToken, authorization);
+      key = REQUESTS.send("POST", logins::logInWithToken, authorization);
     } else {
       assertThat(logInWithCode(logins.issueCode())).isTrue();
     }
-    return cookie();
+    return keyHeader() + "\r\n" + cookie();
   }
 
   @Test
@@ -91,7 +100,7 @@ class ConsoleLoginsTest {
 
     assertThat(logInWithCode(code)).isTrue();
     assertThat(REQUESTS.response()).contains("__Host-", "HttpOnly", "SameSite=Strict", "Secure");
-    assertThat(get(HOST, cookie()).caller().channel()).isEqualTo(Channel.CONSOLE);
+    assertThat(get(HOST, cookie(), keyHeader()).caller().channel()).isEqualTo(Channel.CONSOLE);
 
     assertThat(logInWithCode(code)).isFalse();
     assertThat(REQUESTS.response()).doesNotContain("Set-Cookie");
@@ -105,6 +114,49 @@ class ConsoleLoginsTest {
     assertRefused("unauthorized", () -> get(HOST, cookie + "x"));
     assertRefused("unauthorized", () -> post(logins::logInWithToken, authorization + "0"));
     assertThat(REQUESTS.response()).doesNotContain("Set-Cookie");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void theCookieAndTheKeyAreValidOnlyTogether(boolean withToken) throws Exception {
+    logIn(withToken);
+    String otherKey = keyHeader();
+    String both = logIn(withToken);
+    String cookie = cookie();
+
+    assertRefused("unauthorized", () -> get(HOST, cookie));
+    assertRefused("unauthorized", () -> get(HOST, cookie, "X-Varve-Console: 1"));
+    assertRefused("unauthorized", () -> get(HOST, cookie, otherKey));
+    assertRefused("unauthorized", () -> get(HOST, keyHeader()));
+    assertRefused("unauthorized", () -> post(logins::logInWithToken, cookie));
+    assertRefused("unauthorized", () -> post(logins::logOut, cookie));
+    get(HOST, both).close();
+  }
+
+  @Test
+  void aSignedLinkIsValidOnlyForItsOwnDownloadAndLogin() throws Exception {
+    String both = logIn(false);
+    String cookie = cookie();
+    String target = "/content?path=%2Fa+b";
+    String signature = "&signature=" + PageKeys.sign(key.getBytes(UTF_8), target);
+    Function<HttpExchange, Set<String>> fields =
+        exchange -> {
+          logins.authenticate(exchange).close();
+          return exchange.query().keySet();
+        };
+    String link = target + signature;
+
+    assertThat(REQUESTS.send("GET", link, fields, HOST, cookie)).containsExactly("path");
+    assertRefused("unauthorized", () -> REQUESTS.send("GET", link, fields, HOST));
+    assertRefused(
+        "unauthorized", () -> REQUESTS.send("GET", target + "c" + signature, fields, HOST, cookie));
+    assertRefused(
+        "unauthorized", () -> REQUESTS.send("GET", link + "&partition=2", fields, HOST, cookie));
+    assertRefused(
+        "unauthorized",
+        () -> REQUESTS.send("DELETE", link, fields, HOST, cookie, "X-Varve-Console: 1"));
+    post(logins::logOut, both);
+    assertRefused("unauthorized", () -> REQUESTS.send("GET", link, fields, HOST, cookie));
   }
 
   @Test
@@ -145,7 +197,7 @@ class ConsoleLoginsTest {
     "GET, kvm1, Origin: https://kvm1",
     "GET, a.example.org, Sec-Fetch-Site: same-origin",
     "GET, 192.0.2.1:443, Sec-Fetch-Site: none",
-    "POST, kvm1, X-Varve-Console: 1"
+    "POST, kvm1, Origin: https://kvm1"
   })
   void theCookieIsValidForTheConsolesOwnPage(String method, String host, String header)
       throws Exception {
@@ -161,7 +213,7 @@ class ConsoleLoginsTest {
     "GET, kvm1, Origin: https://kvm2",
     "GET, kvm1, Origin: http://kvm1",
     "GET, kvm1, Sec-Fetch-Site: same-site",
-    "POST, kvm1, Origin: https://kvm1"
+    "POST, kvm1, Origin: https://kvm1:8443"
   })
   void theCookieIsNotValidForOtherSites(String method, String host, String header)
       throws Exception {

@@ -52,11 +52,18 @@ public final class LocalRequests implements BeforeAllCallback, AfterAllCallback 
   /// Passes a request to `handler`, and returns its result or throws its [ApiException].
   public <T> T send(String method, Function<HttpExchange, T> handler, String... headers)
       throws Exception {
+    return send(method, "/", handler, headers);
+  }
+
+  /// @param target the path and the query
+  public <T> T send(
+      String method, String target, Function<HttpExchange, T> handler, String... headers)
+      throws Exception {
     FutureTask<T> call = new FutureTask<>(() -> handler.apply(exchange));
     task = call;
     response =
         connector.getResponse(
-            method + " / HTTP/1.0\r\n" + String.join("\r\n", headers) + "\r\n\r\n");
+            method + " " + target + " HTTP/1.0\r\n" + String.join("\r\n", headers) + "\r\n\r\n");
     assertThat(call.isDone()).as(response).isTrue();
     try {
       return call.get();
