@@ -165,7 +165,6 @@ class DamagedImageIT {
   @Test
   void aCorruptEncryptedImageIsNotBackedUp() throws IOException {
     vms.define(VirtInstall.BIOS, "web", vms.encryptedDisk("vda"));
-    vms.virsh("start web --paused; destroy web");
     vms.protect("web", "--plain-mirror");
     loseRefcounts(vms.files("web").getFirst());
     assertThat(vms.fails("vm snapshot web@bad")).contains("secret.qcow2 is damaged");

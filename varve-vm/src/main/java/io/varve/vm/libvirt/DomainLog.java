@@ -84,7 +84,8 @@ record DomainLog(Path file) {
   /// length alone may be the same again.
   static Optional<FileState> state(String uri, String domain) throws IOException {
     Path folder = folder(uri);
-    if (!Files.isExecutable(folder)) {
+    // A daemon creates it when it first starts a domain.
+    if (!Files.isExecutable(folder) && !Files.notExists(folder)) {
       throw new VmException("cannot read libvirt's logs in " + folder, "Run Varve as root.");
     }
     Path file = folder.resolve(domain + ".log");
