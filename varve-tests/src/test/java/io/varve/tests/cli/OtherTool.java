@@ -89,8 +89,9 @@ enum OtherTool {
       }
       case NEW_DOMAIN -> {
         bed.power(false);
+        String definition = bed.host.libvirt.stored("web");
         bed.virsh("undefine web");
-        bed.host.libvirt.store(bed.original.replaceFirst("<uuid>.*</uuid>", ""));
+        bed.host.libvirt.store(definition.replaceFirst("<uuid>.*</uuid>", ""));
       }
       case VIRT_XML ->
           FindingBed.shell(

@@ -3,6 +3,7 @@ package io.varve.engine.internal.access.drift;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.row.RowType;
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -19,14 +21,16 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param files oldest first
 /// @param mirrored the image whose mirror the disk was, or null
-public record FormerFiles(UUID disk, List<String> files, @Nullable String mirrored) {
+/// @param created when the file at the first path was created, or null; see [MirrorRow#creationOf]
+public record FormerFiles(
+    UUID disk, List<String> files, @Nullable String mirrored, @Nullable String created) {
   private static final int MAX_FILES = 32;
   private static final RowType<FormerFiles> ROWS =
       RowType.<FormerFiles>of(
               "former-files",
               FormerFiles::disk,
-              (row, out) -> out.id(row.disk).texts(row.files).text(row.mirrored),
-              in -> new FormerFiles(in.id(), in.texts(), in.textOrNull()))
+              (row, out) -> out.id(row.disk).texts(row.files).text(row.mirrored).text(row.created),
+              in -> new FormerFiles(in.id(), in.texts(), in.textOrNull(), in.textOrNull()))
           .ownedBy(FormerFiles::disk);
 
   public static List<Path> of(Context context, DiskRow disk) {
@@ -47,6 +51,15 @@ public record FormerFiles(UUID disk, List<String> files, @Nullable String mirror
     return false;
   }
 
+  /// True for the image from before the adoption, and false for a new file at its path.
+  public static boolean isOriginal(Context context, DiskRow disk, Path file) {
+    return context
+        .read(tx -> ROWS.in(tx, disk.pool()).get(disk.id()))
+        .filter(row -> row.created != null && row.files.indexOf(file.normalize().toString()) == 0)
+        .filter(row -> Objects.equals(row.created, MirrorRow.creationOf(file.toString())))
+        .isPresent();
+  }
+
   /// A full list keeps its first entry, which provisioning tools name.
   public static void add(CatalogTx tx, UUID pool, UUID disk, Path file) {
     List<String> files = new ArrayList<>(stored(tx, pool, disk));
@@ -54,9 +67,16 @@ public record FormerFiles(UUID disk, List<String> files, @Nullable String mirror
       if (files.size() >= MAX_FILES) {
         files.remove(1);
       }
+      String created =
+          files.isEmpty() ? MirrorRow.creationOf(file.toString()) : created(tx, pool, disk);
       files.add(file.normalize().toString());
-      ROWS.in(tx, pool).put(new FormerFiles(disk, files, mirrored(tx, pool, disk).orElse(null)));
+      ROWS.in(tx, pool)
+          .put(new FormerFiles(disk, files, mirrored(tx, pool, disk).orElse(null), created));
     }
+  }
+
+  private static @Nullable String created(CatalogTx tx, UUID pool, UUID disk) {
+    return ROWS.in(tx, pool).get(disk).map(FormerFiles::created).orElse(null);
   }
 
   public static Optional<String> mirrored(Context context, DiskRow disk) {
@@ -69,6 +89,11 @@ public record FormerFiles(UUID disk, List<String> files, @Nullable String mirror
 
   public static void setMirrored(CatalogTx tx, DiskRow disk, String image) {
     ROWS.in(tx, disk.pool())
-        .put(new FormerFiles(disk.id(), stored(tx, disk.pool(), disk.id()), image));
+        .put(
+            new FormerFiles(
+                disk.id(),
+                stored(tx, disk.pool(), disk.id()),
+                image,
+                created(tx, disk.pool(), disk.id())));
   }
 }

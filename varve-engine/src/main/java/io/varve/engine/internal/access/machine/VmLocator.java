@@ -3,8 +3,9 @@ package io.varve.engine.internal.access.machine;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.access.drift.Drift;
-import io.varve.engine.internal.access.drift.Drifts;
+import io.varve.engine.internal.access.drift.FormerFiles;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Finds a registered VM in its hypervisor, and keeps its record up to date.
@@ -25,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// | record | the VM is |
 /// |---|---|
 /// | has an id that exists | the one with that id, whatever its name |
-/// | has an id that is gone | the one with the recorded name, if it has a recorded disk or a former file of one |
+/// | has an id that is gone | the one with the recorded name, if it has a layer or the original image of the first recorded disk |
 /// | has mirrors, and an id that is gone | the unregistered one whose first disk is that of the last pull |
 /// | has no id | the one that has a recorded disk; if none has, the one with the recorded name |
 final class VmLocator {
@@ -142,9 +144,13 @@ final class VmLocator {
           return Match.REGISTERED;
         }
       }
-      return entry.recordedDisks().isEmpty() || hasRecordedDisk(entry, session.vm())
-          ? Match.SAME_DISKS
-          : Match.OTHER_DISKS;
+      List<RecordedDisk> recorded = entry.recordedDisks();
+      // A data disk may have moved to a new installation.
+      boolean same =
+          recorded.isEmpty()
+              ? entry.id() == null
+              : hasAny(entry, session.vm(), entry.id() == null ? recorded : recorded.subList(0, 1));
+      return same ? Match.SAME_DISKS : Match.OTHER_DISKS;
     } catch (VmGoneException _) {
       return Match.GONE;
     }
@@ -157,23 +163,33 @@ final class VmLocator {
             .equals(VmConnector.addressBeside(address, identity.id()));
   }
 
-  private boolean hasRecordedDisk(RegisteredVm entry, RunningVm vm) throws IOException {
+  /// True if a domain has a layer or the original image of one of these disks. A path that the VM
+  /// once had is no evidence, because a new installation reuses it. The name of a layer is unique,
+  /// even if its file is gone.
+  private boolean hasAny(RegisteredVm entry, RunningVm vm, List<RecordedDisk> disks)
+      throws IOException {
+    Set<@Nullable UUID> ids = new HashSet<>();
+    disks.forEach(disk -> ids.add(disk.id() == null ? catalog.idOf(disk.address()) : disk.id()));
     for (VmDisk disk : vm.disks()) {
       LayerRow layer = disk.writable() ? files.layer(disk.file()) : null;
-      if (layer != null && catalog.had(entry, layer.disk())) {
+      if (layer != null && ids.contains(layer.disk())) {
         return true;
       }
     }
-    Drifts drifts = entry.drifts(files.context());
-    for (Drift drift : drifts.ofFiles(vm.disks())) {
-      if (drift.kind() == Drift.Kind.OUTDATED
-          || drifts.belongsTo(drift.device().file(), drift.disk())) {
+    for (Drift drift : entry.drifts(files.context()).ofFiles(vm.disks())) {
+      boolean namesLayer =
+          drift.kind() == Drift.Kind.OUTDATED
+              && PoolDirectory.layerOf(drift.device().file()).isPresent();
+      if (ids.contains(drift.disk().disk().id())
+          && (namesLayer
+              || drift.kind() == Drift.Kind.OVERLAY
+              || FormerFiles.isOriginal(
+                  files.context(), drift.disk().disk(), drift.device().file()))) {
         return true;
       }
     }
     return vm.served().stream()
-        .anyMatch(disk ->
-            entry.recordedDisks().stream().anyMatch(seen -> seen.address().equals(disk.name())));
+        .anyMatch(disk -> disks.stream().anyMatch(seen -> seen.address().equals(disk.name())));
   }
 
   /// The address of the VM that has a recorded disk; null if none has.

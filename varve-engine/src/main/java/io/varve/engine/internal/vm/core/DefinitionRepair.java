@@ -132,6 +132,7 @@ record DefinitionRepair(
     List<VmCloneChange> changes = new ArrayList<>();
     for (LostFile file : lostFiles(vm)) {
       if (!dryRun) {
+        new KnownDamage(context).requireIntact(disks.recordedDisks(vm), List.of(file.saved.file()));
         ReturnFiles.replace(file.saved.file(), file.target);
       }
       changes.add(
@@ -278,7 +279,7 @@ record DefinitionRepair(
         && new OwnFiles(context).layer(file) == null;
   }
 
-  private static boolean isNameTaken(RegisteredVm vm) throws VmException {
+  static boolean isNameTaken(RegisteredVm vm) throws VmException {
     return VmConnector.identities(vm.guestAddress()).stream()
         .anyMatch(other ->
             VmConnector.addressBeside(vm.guestAddress(), other.name()).equals(vm.guestAddress()));
@@ -343,6 +344,12 @@ record DefinitionRepair(
                 VmCloneChange.Kind.CHANGED, saved.name(), "as of @" + state.record().name()));
       }
     }
+    new KnownDamage(context)
+        .requireIntact(
+            own,
+            state.contents().values().stream()
+                .filter(file -> !file.equals(state.memory()))
+                .toList());
     NewVm defined =
         adjustment.apply(
             new NewVm(definition, layers, files, trusted, false, definition, detached, former)

@@ -205,6 +205,12 @@ public record VmDeletes(
     if (spec.undefine()) {
       entry.requireOwned("undefine it");
       undefine(vm, false);
+      if (own.isEmpty() && !disks.recordedDisks(entry).isEmpty()) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "the domain of VM '%s' has none of its disks, and may be another VM".formatted(vm),
+            "Omit --undefine.");
+      }
     }
     if (entry.isMirrored()) {
       MirrorRelease.cleanDomain(context, connector, entry);
@@ -261,7 +267,10 @@ public record VmDeletes(
       }
     } catch (VmGoneException e) {
       if (!now) {
-        throw noDefinition(vm);
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "there is no stored definition of VM '%s': %s".formatted(vm, e.getMessage()),
+            "Omit --undefine.");
       }
     }
   }

@@ -3,6 +3,7 @@ package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmFirmware;
 import io.varve.engine.internal.access.machine.VmSession;
@@ -112,11 +113,16 @@ public final class VmFileRestore {
   }
 
   /// The paths of the VM's files, including those that it has lost, or the recorded ones if it has
-  /// no stored definition. A recorded path whose folder is gone is of no use to the VM.
+  /// no stored definition. A recorded path whose folder is gone is of no use to the VM. libvirt
+  /// derives the paths from the name, so they are not the VM's once another domain has that.
   List<VmFile> places(String vm, SavedVmState state) throws IOException {
     try (VmSession session = connector.hypervisor(vm)) {
       return VmFirmware.of(connector.catalog(), vm, session.vm()).placesFor(state.files());
     } catch (VmGoneException _) {
+      RegisteredVm entry = connector.catalog().require(vm);
+      if (entry.hasDefinition() && DefinitionRepair.isNameTaken(entry)) {
+        return List.of();
+      }
       List<VmFile> destinations = new ArrayList<>();
       for (VmFile saved : state.files()) {
         connector
