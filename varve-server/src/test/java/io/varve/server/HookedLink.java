@@ -51,7 +51,8 @@ public final class HookedLink implements VmLink {
           Assertions.assertDoesNotThrow(act);
           real.run();
         };
-    return new SwitchOrder(order.quiesce(), order.memory(), order.freezeTimeout(), step);
+    return new SwitchOrder(
+        order.quiesce(), order.memory(), order.freezeTimeout(), step, order.reserve());
   }
 
   @Override

@@ -13,11 +13,13 @@ import org.jspecify.annotations.Nullable;
 /// @param freezeTimeout see [VmSnapshotSpec#freezeTimeout()]
 /// @param whilePaused runs after the switch, before the guest has run again. A hypervisor pauses
 ///   the guest for it. Only for a VM with served disks, and never with `quiesce`
+/// @param reserve the free bytes that saving the memory must leave on its file system
 public record SwitchOrder(
     boolean quiesce,
     @Nullable Path memory,
     @Nullable Duration freezeTimeout,
-    @Nullable Step whilePaused) {
+    @Nullable Step whilePaused,
+    long reserve) {
   public static final SwitchOrder PLAIN = new SwitchOrder(false, null);
 
   /// An action of another writer that must be atomic with the switch.
@@ -31,7 +33,7 @@ public record SwitchOrder(
   }
 
   public SwitchOrder(boolean quiesce, @Nullable Path memory, @Nullable Duration freezeTimeout) {
-    this(quiesce, memory, freezeTimeout, null);
+    this(quiesce, memory, freezeTimeout, null, 0);
   }
 
   /// The timeout for [Freeze#begin(Duration)].

@@ -11,6 +11,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.vm.MemoryBudget;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,7 +22,7 @@ import java.util.Optional;
 /// Switches a running domain to new layers with an external snapshot.
 ///
 /// libvirt completes the switch and thaws the guest even if Varve is killed meanwhile. It does not
-/// report how long the guest was paused, so the pause in the outcome is zero.
+/// report how long it has paused the guest, so the outcome has only the pause of a [MemorySave].
 record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
   private static final int FLAGS =
       LibvirtDomain.SNAPSHOT_NO_METADATA
@@ -44,9 +45,19 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     List<String> troubles = new ArrayList<>();
     int frozen = order.quiesce() ? domain.calls().fileSystems() : 0;
     SwitchOrder.Step whilePaused = order.whilePaused();
+    Duration pause = Duration.ZERO;
     try {
       String request = SnapshotXml.of(running, layers, order.memory(), whilePaused != null);
-      domain.calls().snapshot(request, flags());
+      Path file = order.memory();
+      if (file == null) {
+        domain.calls().snapshot(request, flags());
+      } else {
+        MemorySave save =
+            new MemorySave(domain, new MemoryBudget(file, running.memoryBytes(), order.reserve()));
+        save.run(request, flags(), whilePaused != null);
+        pause = save.pause();
+        troubles.addAll(save.troubles());
+      }
     } catch (LibvirtException e) {
       if (whilePaused != null) {
         // The instant is lost for the other writer, whatever libvirt has done.
@@ -77,7 +88,7 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     }
     // libvirt deletes the memory file if an error follows the switch.
     boolean memory = order.memory() != null && Files.exists(order.memory());
-    return new SwitchOutcome(frozen, memory, Duration.ZERO, troubles);
+    return new SwitchOutcome(frozen, memory, pause, troubles);
   }
 
   private void runPaused(SwitchOrder.Step step, VmState before)
@@ -96,8 +107,7 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
   }
 
   private int flags() {
-    int kind =
-        order.memory() == null ? LibvirtDomain.SNAPSHOT_DISK_ONLY : LibvirtDomain.SNAPSHOT_LIVE;
+    int kind = order.memory() == null ? LibvirtDomain.SNAPSHOT_DISK_ONLY : 0;
     return FLAGS | kind | (order.quiesce() ? LibvirtDomain.SNAPSHOT_QUIESCE : 0);
   }
 

@@ -6,6 +6,8 @@ import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
 import io.varve.image.storage.Directories;
+import io.varve.vm.MemoryBudget;
+import io.varve.vm.SaveWatchdog;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -22,10 +24,8 @@ import java.util.List;
 /// - **Before the switch**, where the memory cannot be protected: it is written while the VM runs,
 ///   and what has changed is written again. The VM stands at the end, and then its disks switch.
 ///
-/// A memory file that is not whole is deleted.
+/// Both stay within a [MemoryBudget]. A memory file that is not whole is deleted.
 final class MemorySwitch {
-  private static final long LEAST_ROOM = 16 << 20;
-
   /// A step that may fail and leave the switch as it is.
   private interface Step {
     void run() throws VmException;
@@ -33,6 +33,7 @@ final class MemorySwitch {
 
   private final Monitor monitor;
   private final LayerSwitch disks;
+  private final MemoryBudget budget;
   private final Path file;
   private final SwitchOrder.Step whilePaused;
   private final Standstill still;
@@ -42,11 +43,13 @@ final class MemorySwitch {
   private Duration pause = Duration.ZERO;
 
   /// @param whilePaused see [SwitchOrder#whilePaused]
-  MemorySwitch(Monitor monitor, LayerSwitch disks, Path file, SwitchOrder.Step whilePaused) {
+  MemorySwitch(
+      Monitor monitor, LayerSwitch disks, MemoryBudget budget, SwitchOrder.Step whilePaused) {
     this.whilePaused = whilePaused;
     this.monitor = monitor;
     this.disks = disks;
-    this.file = file;
+    this.budget = budget;
+    this.file = budget.file();
     still = new Standstill(monitor);
     migration = new Migration(monitor);
   }
@@ -55,7 +58,11 @@ final class MemorySwitch {
     if (Files.exists(file)) {
       throw new VmException(file + " exists already", "Name a new file for the VM's memory.");
     }
-    requireRoom();
+    // A migration that fails at its first bytes does the same harm as one that is cancelled too
+    // early: see Migration.cancel.
+    if (budget.check(0) == MemoryBudget.Action.CANCEL) {
+      throw budget.exhausted();
+    }
     boolean beside = migration.begin();
     try {
       boolean runs = monitor.isRunning();
@@ -76,22 +83,6 @@ final class MemorySwitch {
     }
     troubles.addAll(monitor.lostWrites());
     return new SwitchOutcome(0, saved, pause, troubles);
-  }
-
-  /// A migration that fails at its first bytes does the same harm as one that is ended too early:
-  /// see [Migration#cancel].
-  private void requireRoom() throws VmException {
-    long room;
-    try {
-      room = Files.getFileStore(file.toAbsolutePath().resolveSibling("")).getUsableSpace();
-    } catch (IOException _) {
-      // QEMU tells better what is wrong with that place.
-      return;
-    }
-    if (room < LEAST_ROOM) {
-      throw new VmException(
-          "no space left for the VM's memory in " + file, "Free some space in the pool.");
-    }
   }
 
   private void switchBeside(boolean runs) throws VmException {
@@ -117,7 +108,7 @@ final class MemorySwitch {
       }
     }
     attemptToSave(() -> {
-      migration.awaitEnd();
+      migration.awaitEnd(budget, null);
       keep();
     });
   }
@@ -125,8 +116,14 @@ final class MemorySwitch {
   private void switchAfter() throws VmException {
     still.mark();
     try {
-      migration.start(file);
-      migration.awaitEnd(still);
+      try (SaveWatchdog _ = new SaveWatchdog(AbandonedSave.class, monitor.socket().toString())) {
+        boolean live = budget.check(0) == MemoryBudget.Action.CONTINUE;
+        if (!live) {
+          still.stop();
+        }
+        migration.start(file);
+        migration.awaitEnd(budget, live ? still : null);
+      }
       disks.run();
       whilePaused.run();
       saved = true;

@@ -2,12 +2,14 @@
 package io.varve.vm.qmp;
 
 import io.varve.engine.vm.VmException;
+import io.varve.vm.MemoryBudget;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// A migration of QEMU whose target is a file: so the memory of a VM is saved. The way back is a
 /// new QEMU with the same command line and `-incoming file:FILE`.
@@ -16,9 +18,6 @@ import java.util.Set;
 final class Migration {
   /// Bytes a second. The limit that QEMU has by itself is meant for networks.
   private static final long FAST = 1L << 40;
-
-  /// A guest that still changes memory faster than it is saved will always do so.
-  private static final int MOST_PASSES = 5;
 
   private static final Duration MOMENT = Duration.ofMillis(2);
   private static final Duration WHILE = Duration.ofMillis(100);
@@ -44,9 +43,8 @@ final class Migration {
   /// How far it is.
   ///
   /// @param pages written at least once
-  /// @param passes how often the memory was looked through for changes
   /// @param downtime how long the VM has stood, in milliseconds
-  private record Look(String status, long pages, long bytes, long passes, long downtime) {
+  private record Look(String status, long pages, long bytes, long downtime) {
     boolean isOver() {
       return status.equals("completed");
     }
@@ -176,26 +174,27 @@ final class Migration {
     }
   }
 
-  /// Waits until the memory of a VM that stood or was protected is written.
-  void awaitEnd() throws VmException {
-    for (Look now = look(); !now.isOver(); now = look()) {
-      pause(now, WHILE);
-    }
-    awaitFinalized();
-  }
-
-  /// Waits until the memory of a VM that runs is written. At the end the VM stands.
-  void awaitEnd(Standstill still) throws VmException {
+  /// Waits until the memory is written. The caller cancels the migration after a failure.
+  ///
+  /// @param still pauses a guest whose changes are written again, and which is paused at the end;
+  ///   null if it is paused already, or its memory is protected
+  void awaitEnd(MemoryBudget budget, @Nullable Standstill still) throws VmException {
     boolean stopped = false;
     Look now = look();
     for (; !now.isOver(); now = look()) {
-      if (now.passes > MOST_PASSES && !stopped) {
+      MemoryBudget.Action action = budget.check(now.bytes);
+      if (action == MemoryBudget.Action.CANCEL) {
+        throw budget.exhausted();
+      }
+      if (action == MemoryBudget.Action.PAUSE && still != null && !stopped) {
         still.stop();
         stopped = true;
       }
-      pause(now, WHILE);
+      pause(now, MemoryBudget.INTERVAL);
     }
-    still.standsFor(Duration.ofMillis(now.downtime));
+    if (still != null) {
+      still.standsFor(Duration.ofMillis(now.downtime));
+    }
     awaitFinalized();
   }
 
@@ -218,15 +217,10 @@ final class Migration {
       throw failure(now.textOrNone("error-desc"));
     }
     if (!now.has("ram")) {
-      return new Look(status, 0, 0, 0, 0);
+      return new Look(status, 0, 0, 0);
     }
     Answer ram = now.part("ram");
-    return new Look(
-        status,
-        pages(ram),
-        ram.number("transferred"),
-        ram.number("dirty-sync-count"),
-        now.numberOrNone("downtime"));
+    return new Look(status, pages(ram), ram.number("transferred"), now.numberOrNone("downtime"));
   }
 
   private static VmException failure(String why) {

@@ -17,6 +17,7 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmState;
+import io.varve.vm.MemoryBudget;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
@@ -192,8 +193,9 @@ final class QmpVm implements RunningVm {
     warnings.addAll(ownFiles().omissions());
     if (memory != null) {
       warnings.addAll(resumeWarnings());
+      MemoryBudget budget = new MemoryBudget(memory, inside.memoryBytes(), order.reserve());
       return new MemorySwitch(
-              monitor, disks, memory, Objects.requireNonNullElse(whilePaused, () -> {}))
+              monitor, disks, budget, Objects.requireNonNullElse(whilePaused, () -> {}))
           .run()
           .and(warnings);
     }

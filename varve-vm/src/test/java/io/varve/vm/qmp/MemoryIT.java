@@ -80,6 +80,15 @@ class MemoryIT {
   }
 
   @Test
+  void withLittleSpaceTheGuestIsPausedFirst() throws IOException {
+    setCapability("auto-converge", true);
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(folder, 300 << 20)) {
+      requireGoesOn(small.root().resolve("memory").toString());
+    }
+    setCapability("auto-converge", false);
+  }
+
+  @Test
   void aQemuThatHasNeverRunIsRefusedAndSurvives() throws IOException {
     try (QemuGuest fresh = QemuGuest.start(setup.withDisks(layers.first()).withArguments("-S"));
         RunningVm vm = new QmpLink().connect(fresh.monitor(0).toString())) {
@@ -166,7 +175,7 @@ class MemoryIT {
 
   @Test
   void memoryThatFindsNoRoomIsDeletedAndTheDisksHaveSwitched() throws IOException {
-    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(folder, 20 << 20);
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(folder, 40 << 20);
         RunningVm vm = connect()) {
       Path memory = small.root().resolve("memory");
       Path[] state = files(vm);
@@ -180,7 +189,10 @@ class MemoryIT {
       }
       SwitchOutcome outcome = vm.switchTo(layers.over(vm), order);
       assertThat(outcome.memory()).isFalse();
-      assertThat(outcome.troubles()).singleElement().asString().contains("No space left");
+      assertThat(outcome.troubles())
+          .singleElement()
+          .asString()
+          .containsIgnoringCase("no space left");
       assertThat(memory).doesNotExist();
       GuestNumbers.requireWhole(folder, state);
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.vm.VmException;
+import io.varve.vm.MemoryBudget;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -77,7 +78,8 @@ class MigrationTest {
     try (ScriptedServer server = new ScriptedServer(folder, script);
         Monitor monitor = Monitor.connect(server.path(), Patience.USUAL)) {
       if (status.equals("completed")) {
-        new Migration(monitor).awaitEnd(new Standstill(monitor));
+        new Migration(monitor)
+            .awaitEnd(new MemoryBudget(folder.resolve("memory"), 0, 0), new Standstill(monitor));
       } else {
         new Migration(monitor).cancel();
       }

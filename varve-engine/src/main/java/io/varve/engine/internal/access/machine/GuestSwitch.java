@@ -12,7 +12,6 @@ import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -21,7 +20,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /// Switches served disks to new layers with the help of the guest's hypervisor.
 ///
@@ -64,7 +62,7 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
       Switch disks = () -> server.switchTo(served, SwitchOrder.PLAIN);
       if (request.memory() != null || !files.isEmpty()) {
         duties.add(guest.state() == VmState.RUNNING ? Duty.RESUME : Duty.SETTLE);
-        disks = () -> paused(served, files, request.memory());
+        disks = () -> paused(served, files, request);
       }
       if (request.quiesce()) {
         return frozen(disks, request.freezeTimeoutOrDefault(), marker, duties);
@@ -83,7 +81,7 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
     }
   }
 
-  private SwitchOutcome paused(List<NewLayer> served, List<NewLayer> files, @Nullable Path memory)
+  private SwitchOutcome paused(List<NewLayer> served, List<NewLayer> files, SwitchOrder request)
       throws VmException {
     SwitchOrder.Step switchServed =
         () -> {
@@ -93,7 +91,8 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
             throw files.isEmpty() ? e : incomplete(e);
           }
         };
-    return guest.switchTo(files, new SwitchOrder(false, memory, null, switchServed));
+    return guest.switchTo(
+        files, new SwitchOrder(false, request.memory(), null, switchServed, request.reserve()));
   }
 
   private static VmException incomplete(VmException cause) {

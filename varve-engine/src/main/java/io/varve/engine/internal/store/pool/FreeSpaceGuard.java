@@ -25,6 +25,9 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
   /// The free space required for a new layer, capped at a quarter of the file system.
   private static final long FOR_A_LAYER = 16 * MIB;
 
+  /// What a memory image takes beyond the guest's RAM, such as video memory.
+  private static final long FOR_DEVICE_STATE = 64 * MIB;
+
   public static FreeSpaceGuard in(Context context, Path folder) {
     long total = folder.toFile().getTotalSpace();
     // Some file systems do not report their size.
@@ -55,6 +58,11 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
           space.lack("a new layer", needed),
           space.cure(needed) + " Set VARVE_RESERVE=0 to create it anyway.");
     }
+  }
+
+  /// Refuses to save a guest's memory unless all of it fits. How much of it is zero is unknown.
+  public void requireForMemory(String vm, long ram) {
+    require("the memory of VM '" + vm + "'", ram + FOR_DEVICE_STATE);
   }
 
   /// The reserve configured for this process overrides the pool's.

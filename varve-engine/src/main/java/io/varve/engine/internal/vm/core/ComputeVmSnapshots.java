@@ -84,6 +84,9 @@ public record ComputeVmSnapshots(
       PendingRemark remark)
       throws IOException {
     TakeInside.requirePossible(session, name, spec.memory());
+    if (spec.memory()) {
+      takeInside.requireSpaceForMemory(session, disks);
+    }
     connector.catalog().paths().recordFiles(session.name(), session.vm().files());
     List<ResolvedDisk> found = disks.stream().map(LiveDisk::found).toList();
     VmStateCapture.Draft state = stateCapture.ofRunning(session, found, name, spec.asked());

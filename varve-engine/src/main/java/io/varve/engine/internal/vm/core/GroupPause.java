@@ -14,6 +14,7 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
+import io.varve.engine.vm.Watchdog;
 import io.varve.image.threads.Together;
 import java.io.Closeable;
 import java.io.IOException;
@@ -58,12 +59,13 @@ final class GroupPause implements Closeable {
   record Result(List<SwitchOutcome> switches, Duration pause) {}
 
   private final Context context;
-  private final GuestWatchdog watchdog;
+  private final Watchdog watchdog;
   private final List<Guest> guests = new ArrayList<>();
 
   GroupPause(Context context) throws IOException {
     this.context = context;
-    this.watchdog = new GuestWatchdog(Files.createDirectories(folder(context)));
+    this.watchdog =
+        new Watchdog(GuestWatchdog.class, Files.createDirectories(folder(context)).toString());
   }
 
   static Path folder(Context context) {

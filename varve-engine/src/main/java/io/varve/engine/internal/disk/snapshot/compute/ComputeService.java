@@ -139,6 +139,7 @@ public record ComputeService(
       throw Machine.generationIdRefusal(session.name(), snapshot.name());
     }
     if (keepAs != null) {
+      takeInside.requireSpaceForMemory(session, List.of(disk));
       takeInside.take(
           session,
           List.of(disk),

@@ -15,6 +15,7 @@ import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.state.StateFolder;
 import io.varve.engine.internal.store.state.StateSource;
@@ -29,6 +30,8 @@ import io.varve.engine.vm.VmException;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -94,6 +97,16 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
                   + " quorum. Shut the VM down first, or let its guest pause while the memory is"
                   + " saved: %s --memory")
               .formatted(command));
+    }
+  }
+
+  /// Refuses memory that does not fit beside the first disk's image. The hypervisor writes it once,
+  /// while the guest is paused, and cannot be interrupted.
+  public void requireSpaceForMemory(VmSession session, List<LiveDisk> disks) throws VmException {
+    Path image = disks.getFirst().open().file();
+    if (Files.isRegularFile(image)) {
+      FreeSpaceGuard.in(context, LayerFiles.folderOf(image))
+          .requireForMemory(session.name(), session.vm().inside().memoryBytes());
     }
   }
 

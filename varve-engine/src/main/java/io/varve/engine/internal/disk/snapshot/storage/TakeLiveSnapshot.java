@@ -15,6 +15,7 @@ import io.varve.engine.internal.store.journal.Steps;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.LayerFreezer;
 import io.varve.engine.internal.store.pool.PoolAccess;
@@ -218,6 +219,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       PendingRemark remark)
       throws IOException {
     List<LiveDisk> disks = ready.stream().map(Ready::disk).toList();
+    long reserve = spec.memory() ? requireSpaceForMemory(session, ready.getFirst().poolDir()) : 0;
     // An automatic snapshot of a served disk needs no VM state: it would record only that the
     // server had the disk open.
     UUID state = automatic && session.isServer() ? null : context.newId();
@@ -245,7 +247,8 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                   () -> {
                     Path memory = spec.memory() ? stateWriter.getFirst().memory() : null;
                     SwitchOrder request =
-                        new SwitchOrder(spec.quiesce(), memory, spec.freezeTimeout());
+                        new SwitchOrder(
+                            spec.quiesce(), memory, spec.freezeTimeout(), null, reserve);
                     outcome.add(switcher.switchTo(layers(ready), request));
                   })
               .step(null, () -> decide(new LiveGroup(context, first), all));
@@ -263,6 +266,13 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
           }
         });
     return state == null ? outcome.getFirst() : stateWriter.getFirst().with(outcome.getFirst());
+  }
+
+  /// Returns the pool's reserve.
+  private long requireSpaceForMemory(VmSession session, PoolDirectory poolDir) throws IOException {
+    FreeSpaceGuard space = FreeSpaceGuard.in(context, poolDir.folder());
+    space.requireForMemory(session.name(), session.vm().inside().memoryBytes());
+    return space.kept();
   }
 
   private static void decide(LiveGroup first, List<Taken> all) throws IOException {
