@@ -100,7 +100,6 @@ class VmStatesTest {
         kept().stream().filter(file -> file.toString().contains(name)).findFirst().orElseThrow(),
         0,
         1);
-    integrity.scrub(ScrubSpec.of("p"));
 
     assertThatExceptionOfType(DamagedException.class)
         .isThrownBy(() -> {
@@ -109,6 +108,20 @@ class VmStatesTest {
         })
         .withMessageContaining(name);
     assertThat(variables).hasContent("boot from vda");
+  }
+
+  @Test
+  void aCloneDoesNotGetDamagedUefiVariables() throws IOException {
+    take("plain", VmSnapshotSpec.PLAIN);
+    Internals.of(bed.varve).integrity().update(ScrubSpec.of("p"));
+    BitRot.flip(
+        kept().stream().filter(file -> file.toString().contains("uefi")).findFirst().orElseThrow(),
+        0,
+        1);
+
+    assertThatExceptionOfType(DamagedException.class)
+        .isThrownBy(() -> bed.varve.vms().clone("shop", "plain", List.of("copy"), false));
+    assertThat(bed.varve.disks().list("p")).hasSize(2);
   }
 
   @Test

@@ -17,6 +17,9 @@ public interface Integrity {
   /// Verifies the existing checksums, records the damage, and computes the missing checksums.
   ScrubResult scrub(ScrubSpec spec);
 
+  /// For a caller that has the snapshot open, and copies parts of it.
+  ReadVerifier verifier(DiskAddress snapshot);
+
   /// Replaces the checksums of everything with recorded damage by those of its present data. Later
   /// transfers include the blocks that have changed.
   RepairResult accept(ScrubSpec spec);

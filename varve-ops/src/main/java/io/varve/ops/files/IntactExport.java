@@ -2,29 +2,30 @@
 package io.varve.ops.files;
 
 import io.varve.engine.DamagedException;
+import io.varve.engine.integrity.ReadVerifier;
 import io.varve.nbd.Export;
 import io.varve.nbd.part.ForwardingExport;
-import io.varve.ops.scrub.SnapshotDamage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/// Fails the reads of a snapshot's blocks that are recorded as damaged. Thread-safe.
+/// Fails the reads of a snapshot's blocks that are damaged. Thread-safe.
 final class IntactExport extends ForwardingExport {
-  private final SnapshotDamage damage;
+  private final ReadVerifier verifier;
   private volatile @Nullable DamagedException failure;
 
-  IntactExport(Export snapshot, SnapshotDamage damage) {
+  IntactExport(Export snapshot, ReadVerifier verifier) {
     super(snapshot);
-    this.damage = damage;
+    this.verifier = verifier;
   }
 
   @Override
   public void read(long offset, ByteBuffer dst) throws IOException {
-    DamagedException found = damage.in(offset, dst.remaining()).orElse(null);
-    if (found != null) {
-      failure = found;
-      throw new IOException(found.reason(), found);
+    try {
+      verifier.verify(offset, dst.remaining());
+    } catch (DamagedException e) {
+      failure = e;
+      throw new IOException(e.reason(), e);
     }
     disk.read(offset, dst);
   }

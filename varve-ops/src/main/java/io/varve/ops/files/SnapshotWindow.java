@@ -3,6 +3,7 @@ package io.varve.ops.files;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.integrity.ReadVerifier;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.view.Internals;
 import io.varve.nbd.ChainExport;
@@ -11,7 +12,6 @@ import io.varve.nbd.Exports;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
 import io.varve.nbd.part.PartOfDisk;
-import io.varve.ops.scrub.SnapshotDamage;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -36,12 +36,16 @@ public final class SnapshotWindow implements Closeable {
   }
 
   public static SnapshotWindow open(Varve varve, DiskAddress snapshot) throws IOException {
-    SnapshotDamage damage = new SnapshotDamage(varve, snapshot);
+    ReadVerifier verifier = Internals.of(varve).integrity().verifier(snapshot);
     HeldDisk held = Internals.of(varve).diskHost().open(snapshot);
     return new SnapshotWindow(
-        new IntactExport(ChainExport.shared(held.chain(), true), damage),
+        new IntactExport(ChainExport.shared(held.chain(), true), verifier),
         held.chain().size(),
-        held::close);
+        () -> {
+          try (held) {
+            verifier.close();
+          }
+        });
   }
 
   public long size() {

@@ -152,12 +152,11 @@ class ScrubHandlersTest {
   }
 
   @Test
-  void aFileRestoreDoesNotReadKnownDamage() throws IOException {
-    assertThat(scrub(false).ok()).isFalse();
+  void aFileRestoreDoesNotReadDamage() throws IOException {
     try (SnapshotWindow window = SnapshotWindow.open(bed.varve(), SHOP.at("good"))) {
       window.read(1 << 16, ByteBuffer.allocate(512));
       assertThatThrownBy(() -> window.read(0, ByteBuffer.allocate(512)))
-          .hasMessageContaining("main/shop@good is damaged");
+          .hasMessageContaining("it affects main/shop@good");
     }
   }
 

@@ -19,7 +19,7 @@ import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.open.Sources;
 import io.varve.engine.internal.disk.core.CopySource;
 import io.varve.engine.internal.disk.core.MakeDisk;
-import io.varve.engine.internal.disk.integrity.KnownDamage;
+import io.varve.engine.internal.disk.integrity.CopyVerifier;
 import io.varve.engine.internal.disk.merge.FlattenJob;
 import io.varve.engine.internal.disk.merge.FlattenPlan;
 import io.varve.engine.internal.disk.merge.PromoteClone;
@@ -27,7 +27,6 @@ import io.varve.engine.internal.disk.merge.PromotePlan;
 import io.varve.engine.internal.disk.snapshot.DiskMoments;
 import io.varve.engine.internal.disk.snapshot.storage.DiskSnapshots;
 import io.varve.engine.internal.disk.space.DiskViews;
-import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -210,7 +209,7 @@ public final class ClonesImpl implements Clones {
         ResolvedDisk found = resolver.disk(source);
         PoolDirectory target = targetPool == null ? found.poolDir() : resolver.pool(targetPool);
         Policy.require(context, target, Verb.FULL_CLONE);
-        new KnownDamage(context).requireNone(found, moment.address(), RangeSet.ALL);
+        CopyVerifier.verifyAll(context, found, moment.address());
         return full(from, source, found, newName, target, id);
       }
     });

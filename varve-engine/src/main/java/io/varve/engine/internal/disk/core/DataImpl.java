@@ -11,6 +11,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.open.Sources;
+import io.varve.engine.internal.disk.integrity.CopyVerifier;
 import io.varve.engine.internal.disk.integrity.KnownDamage;
 import io.varve.engine.internal.disk.snapshot.DiskMoments;
 import io.varve.engine.internal.disk.space.RangeSet;
@@ -95,28 +96,21 @@ public record DataImpl(
   @Override
   public void read(DiskAddress source, long offset, long length, OutputStream out) {
     try (DiskMoment moment = moment(source);
-        Session session = session(moment.address(), false)) {
+        Session session = session(moment.address(), false);
+        CopyVerifier verifier =
+            new CopyVerifier(context, resolver.disk(source), moment.address())) {
       session.requireInside(offset, length);
-      Problems.guard(() -> {
-        new KnownDamage(context)
-            .requireNone(
-                resolver.disk(source), moment.address(), RangeSet.of(offset, offset + length));
-        return true;
-      });
+      new KnownDamage(context)
+          .requireNone(
+              resolver.disk(source), moment.address(), RangeSet.of(offset, offset + length));
       byte[] piece = new byte[(int) Math.min(PIECE, Math.max(1, length))];
       for (long done = 0; done < length; ) {
         int step = (int) Math.min(piece.length, length - done);
+        verifier.verify(offset + done, step);
         session.read(offset + done, ByteBuffer.wrap(piece, 0, step));
-        put(out, piece, step);
+        out.write(piece, 0, step);
         done += step;
       }
-    }
-  }
-
-  /// Unchecked exceptions from the caller's stream propagate unchanged.
-  private static void put(OutputStream out, byte[] piece, int length) {
-    try {
-      out.write(piece, 0, length);
     } catch (IOException e) {
       throw Problems.of(e);
     }

@@ -10,10 +10,9 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.open.Sources;
-import io.varve.engine.internal.disk.integrity.KnownDamage;
+import io.varve.engine.internal.disk.integrity.CopyVerifier;
 import io.varve.engine.internal.disk.snapshot.DiskMoments;
 import io.varve.engine.internal.disk.space.DiskViews;
-import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
@@ -138,7 +137,7 @@ public final class ImageFiles {
     requireReplaceable(absolute, spec.replace());
     try (DiskMoment moment = moments.of(source);
         Sources.Opened from = open(moment.address())) {
-      new KnownDamage(context).requireNone(resolver.disk(source), moment.address(), RangeSet.ALL);
+      CopyVerifier.verifyAll(context, resolver.disk(source), moment.address());
       CopySource.Copied copied = write(from.chain(), absolute, spec);
       ResolvedDisk found = resolver.disk(source);
       String snapshot = source.snapshot() == null ? "" : found.address() + "@" + source.snapshot();

@@ -9,6 +9,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.open.Sources;
 import io.varve.engine.internal.disk.integrity.AcceptedChange;
+import io.varve.engine.internal.disk.integrity.CopyVerifier;
 import io.varve.engine.internal.disk.integrity.KnownDamage;
 import io.varve.engine.internal.disk.integrity.OutsideChanges;
 import io.varve.engine.internal.disk.space.RangeSet;
@@ -30,6 +31,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Two states of a disk, open for reading.
@@ -102,6 +104,22 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   public void requireUndamaged(Context context) throws IOException {
     UUID base = from == null ? null : from.layers.getFirst();
     new KnownDamage(context).requireNone(to.found.poolDir(), to.layers.getFirst(), base);
+  }
+
+  /// Compares the data of the difference with its checksums.
+  void verify(Context context) throws IOException {
+    RangeSet.Builder ranges = new RangeSet.Builder();
+    DiffOp.ranges(sides, (start, length, _) -> ranges.add(start, start + length));
+    List<UUID> base = from == null ? List.of() : from.layers;
+    List<UUID> unshared =
+        Stream.concat(to.layers.stream(), base.stream())
+            .filter(layer -> to.layers.contains(layer) != base.contains(layer))
+            .toList();
+    UUID top =
+        to.layers.stream().skip(to.opened.compute() == null ? 0 : 1).findFirst().orElse(null);
+    try (CopyVerifier verifier = new CopyVerifier(context, to.found.poolDir(), top)) {
+      verifier.verifyChanges(ranges.build(), unshared);
+    }
   }
 
   /// Refuses a state that another program has changed, because the difference would lack that. A

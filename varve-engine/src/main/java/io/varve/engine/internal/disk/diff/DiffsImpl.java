@@ -67,6 +67,7 @@ public record DiffsImpl(
       DiffSource source = sides.source();
       source.requireUnmodified(context);
       source.requireUndamaged(context);
+      source.verify(context);
       DiffTotals totals =
           DiffSender.send(
               source.sides(),

@@ -51,14 +51,13 @@ public record ChainChecksums(Context context, PoolDirectory poolDir) {
     }
   }
 
-  /// Records which layers of a chain are damaged in one block.
+  /// Records which layers of a chain are damaged in these blocks.
   ///
   /// @param failure gets any further failure as a suppressed one
-  DamagedException recordDamage(UUID top, long block, DamagedException failure) {
+  DamagedException recordDamage(UUID top, RangeSet blocks, DamagedException failure) {
     try {
       for (LayerRow layer : layers(top, true)) {
-        new LayerVerifier(context)
-            .verify(poolDir, layer.id(), RangeSet.of(block, block + Blocks.SIZE), _ -> {});
+        new LayerVerifier(context).verify(poolDir, layer.id(), blocks, _ -> {});
       }
     } catch (IOException | VarveException e) {
       failure.addSuppressed(e);

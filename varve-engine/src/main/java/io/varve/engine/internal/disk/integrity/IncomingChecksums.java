@@ -3,6 +3,7 @@ package io.varve.engine.internal.disk.integrity;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.image.chain.Chain;
@@ -106,7 +107,7 @@ public final class IncomingChecksums {
     return new ChainChecksums(context, poolDir)
         .recordDamage(
             parent,
-            block,
+            RangeSet.of(block, block + Blocks.SIZE),
             new DamagedException(
                 ProblemCode.CORRUPT_IMAGE,
                 reason + ", because the two copies of its base differ",

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
+import io.varve.engine.integrity.ReadVerifier;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.RepairSource;
 import io.varve.engine.integrity.ScrubResult;
@@ -53,6 +54,11 @@ public record IntegrityImpl(
 
       return pass(spec).scrub();
     });
+  }
+
+  @Override
+  public ReadVerifier verifier(DiskAddress snapshot) {
+    return new CopyVerifier(context, resolver.disk(snapshot), snapshot);
   }
 
   @Override

@@ -99,12 +99,14 @@ public record KnownDamage(Context context) {
                 .anyMatch(member -> member.snapshot().equals(snapshot.id()));
   }
 
-  /// Refuses to restore files of a VM snapshot of these disks that are known to be damaged.
+  /// Compares files of a VM snapshot of these disks with their checksums, before they are restored.
   ///
-  /// @throws DamagedException if one is
+  /// @throws DamagedException if one is damaged
   public void requireIntact(List<ResolvedDisk> disks, List<Path> files) throws IOException {
     for (PoolDirectory poolDir : disks.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
-      for (Damage damage : new StateFileChecksums(context, poolDir).damage()) {
+      StateFileChecksums checksums = new StateFileChecksums(context, poolDir);
+      checksums.verify(files);
+      for (Damage damage : checksums.damage()) {
         if (files.contains(damage.file())) {
           throw new DamagedException(
               ProblemCode.CORRUPT_IMAGE,

@@ -10,7 +10,6 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Overlays;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
-import io.varve.engine.internal.store.pool.Waits;
 import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.model.Count;
@@ -29,7 +28,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -48,21 +46,6 @@ public record LayerVerifier(Context context) {
 
     boolean isClean() {
       return damaged.isEmpty() && problem == null;
-    }
-  }
-
-  /// Reads those of the layers that have checksums. Call it without any lock, before a copy of the
-  /// layers replaces them.
-  ///
-  /// @throws DamagedException if one is damaged
-  public void requireIntact(PoolDirectory poolDir, Collection<LayerRow> layers) throws IOException {
-    for (LayerRow layer : layers) {
-      if (context.read(tx -> ChecksumRow.of(tx, layer)).isPresent()
-          && verify(poolDir, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted())
-              .filter(found -> !found.isClean())
-              .isPresent()) {
-        throw new KnownDamage(context).refusal(poolDir, layer);
-      }
     }
   }
 

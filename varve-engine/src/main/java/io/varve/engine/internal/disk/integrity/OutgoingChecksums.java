@@ -129,7 +129,8 @@ public final class OutgoingChecksums {
     ChecksumFiles.Expected expected = verified.expected(start);
     if (expected != null && expected.checksum() != checksum) {
       DamagedException damage = verified.mismatch(start);
-      throw source.writable ? stored.recordDamage(source.layers.getFirst(), start, damage) : damage;
+      RangeSet block = RangeSet.of(start, start + Blocks.SIZE);
+      throw source.writable ? stored.recordDamage(source.layers.getFirst(), block, damage) : damage;
     }
     sent.add(start, end, checksum);
     cursor = end;

@@ -14,6 +14,7 @@ import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.SetAside;
+import io.varve.engine.internal.store.pool.Waits;
 import io.varve.engine.internal.store.row.RowType;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateFolder;
@@ -29,6 +30,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -102,11 +104,38 @@ public record StateFileChecksums(Context context, PoolDirectory poolDir) {
   ///
   /// @param known null to record it
   void read(StateFile file, @Nullable Row known, Pace pace) throws IOException {
+    Row row = compute(file, known, known != null, pace);
+    if (row != null) {
+      context.write(tx -> ROWS.in(tx, poolDir.row().id()).put(row));
+    }
+  }
+
+  /// Compares those of these files that have a checksum with it, and records only damage, so that
+  /// it works on a full pool.
+  void verify(Collection<Path> paths) throws IOException {
+    for (StateFile file : paths.isEmpty() ? List.<StateFile>of() : files()) {
+      if (file.row != null && !file.row.damaged && paths.contains(file.path)) {
+        try {
+          Row row = compute(file, file.row, false, _ -> Waits.requireWanted());
+          if (row != null && row.damaged) {
+            put(row.name, row.checksum, true);
+          }
+        } catch (AccessDeniedException e) {
+          // The hypervisor may read a memory image that this user cannot.
+          context.warn(file.path + " is not verified", e);
+        }
+      }
+    }
+  }
+
+  /// Null if the file is gone.
+  private @Nullable Row compute(StateFile file, @Nullable Row known, boolean uncached, Pace pace)
+      throws IOException {
     long began = context.now();
     CRC32C crc = new CRC32C();
     boolean readable = true;
     try (FileStorage storage = FileStorage.open(file.path, FileAccess.READ_ONLY, LockMode.NONE)) {
-      if (known != null) {
+      if (uncached) {
         storage.dropCache();
       }
       ByteBuffer buffer = ReadBuffer.get();
@@ -118,7 +147,7 @@ public record StateFileChecksums(Context context, PoolDirectory poolDir) {
       }
     } catch (NoSuchFileException _) {
       // Its snapshot was deleted.
-      return;
+      return null;
     } catch (IOException e) {
       if (known == null || !LayerReader.isDamage(e)) {
         throw e;
@@ -126,8 +155,7 @@ public record StateFileChecksums(Context context, PoolDirectory poolDir) {
       readable = false;
     }
     long checksum = known == null ? crc.getValue() : known.checksum;
-    Row row = new Row(file.name, checksum, began, !readable || checksum != crc.getValue());
-    context.write(tx -> ROWS.in(tx, poolDir.row().id()).put(row));
+    return new Row(file.name, checksum, began, !readable || checksum != crc.getValue());
   }
 
   /// Copies a file of a state in any pool.

@@ -8,6 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.access.open.Sources;
+import io.varve.engine.internal.disk.integrity.CopyVerifier;
 import io.varve.engine.internal.disk.integrity.KnownDamage;
 import io.varve.engine.internal.disk.integrity.VerifiedChain;
 import io.varve.engine.internal.disk.space.RangeSet;
@@ -35,6 +36,9 @@ public final class LocalContent implements SnapshotContent {
   private final PoolDirectory poolDir;
   private final VerifiedChain verified;
 
+  /// For a snapshot that has no checksums of its own.
+  private final CopyVerifier inherited;
+
   /// The ranges with known damage when it was opened, which are not read.
   private final RangeSet damaged;
 
@@ -58,6 +62,7 @@ public final class LocalContent implements SnapshotContent {
                     dependencies.sources().open(found, snapshot, false, UnaryOperator.identity()));
     UUID layer = opened.compute() == null ? stored.map(SnapshotRow::layer).orElse(null) : null;
     this.verified = new VerifiedChain(context, poolDir, layer, opened.chain(), snapshot.toString());
+    this.inherited = new CopyVerifier(context, disk, snapshot);
   }
 
   static void requireInside(long size, long offset, long length) {
@@ -79,6 +84,9 @@ public final class LocalContent implements SnapshotContent {
     requireInside(size(), offset, dst.remaining());
     requireUndamaged(offset, dst.remaining());
     Problems.guard(() -> {
+      if (!verified.hasChecksums()) {
+        inherited.verify(offset, dst.remaining());
+      }
       verified.read(offset, dst);
       return true;
     });
@@ -99,6 +107,9 @@ public final class LocalContent implements SnapshotContent {
     // The damage may have kept this snapshot from getting checksums.
     requireUndamaged(0, size());
     Problems.guard(() -> {
+      if (!verified.hasChecksums()) {
+        inherited.verify(0, size());
+      }
       verified.verify();
       return true;
     });
@@ -146,7 +157,9 @@ public final class LocalContent implements SnapshotContent {
   @Override
   public void close() {
     Problems.guard(() -> {
-      opened.close();
+      try (opened) {
+        inherited.close();
+      }
       return true;
     });
   }

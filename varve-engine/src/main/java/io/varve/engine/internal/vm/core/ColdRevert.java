@@ -154,6 +154,12 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         }
       }
     }
+    new KnownDamage(context)
+        .requireIntact(
+            coverage.disks(),
+            state.contents().values().stream()
+                .filter(file -> spec.resume() || !file.equals(state.memory()))
+                .toList());
     for (ResolvedDisk disk : spec.resume() ? coverage.disks() : List.<ResolvedDisk>of()) {
       SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElseThrow();
       new OutsideChanges(context, disk.poolDir()).requireResumable(row.layer());

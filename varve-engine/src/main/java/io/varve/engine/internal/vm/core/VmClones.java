@@ -17,6 +17,7 @@ import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
 import io.varve.engine.internal.access.machine.VmFirmware;
 import io.varve.engine.internal.disk.clone.ClonesImpl;
+import io.varve.engine.internal.disk.integrity.KnownDamage;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.internal.store.pool.PoolAccess;
@@ -207,6 +208,9 @@ public record VmClones(
     }
     SavedVmState state = states.firstState(original.inPools(), batch.snapshot()).orElse(null);
     if (state != null && CloneVm.variablesIn(state).isPresent()) {
+      new KnownDamage(context)
+          .requireIntact(
+              original.inPools(), CloneVm.variablesIn(state).map(VmFile::file).stream().toList());
       // The copies go beside the original's file, and recovery finds them there.
       connector
           .catalog()

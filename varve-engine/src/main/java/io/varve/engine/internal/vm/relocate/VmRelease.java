@@ -15,6 +15,7 @@ import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.disk.core.CopyNeed;
 import io.varve.engine.internal.disk.core.ImageFiles;
+import io.varve.engine.internal.disk.integrity.CopyVerifier;
 import io.varve.engine.internal.disk.integrity.KnownDamage;
 import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.store.journal.Journal;
@@ -95,6 +96,11 @@ final class VmRelease {
     requireDirectory();
     List<DiskAddress> addresses =
         devices.values().stream().map(found -> DiskAddress.parse(found.address())).toList();
+    if (!dryRun) {
+      for (ResolvedDisk found : devices.values()) {
+        CopyVerifier.verifyAll(context, found, DiskAddress.parse(found.address()));
+      }
+    }
     List<Relocation.Disk> disks =
         dryRun
             ? release(List.copyOf(devices.values()), true)
