@@ -163,6 +163,11 @@ public interface RunningVm extends DiskWriter, GuestControl {
   /// @throws VmException if this kind of VM does not support them
   InsideSnapshots inside() throws VmException;
 
+  /// The size of the guest's RAM; 0 if it is unknown, and cannot be saved.
+  default long memoryBytes() throws VmException {
+    return inside().memoryBytes();
+  }
+
   /// The QEMU command line or domain definition, which must match when saved memory is restored.
   String definition() throws VmException;
 

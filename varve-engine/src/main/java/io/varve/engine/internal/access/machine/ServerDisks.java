@@ -151,6 +151,11 @@ final class ServerDisks implements RunningVm {
   }
 
   @Override
+  public long memoryBytes() {
+    return 0;
+  }
+
+  @Override
   public String program() {
     return writer.program();
   }

@@ -106,7 +106,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
     Path image = disks.getFirst().open().file();
     if (Files.isRegularFile(image)) {
       FreeSpaceGuard.in(context, LayerFiles.folderOf(image))
-          .requireForMemory(session.name(), session.vm().inside().memoryBytes());
+          .requireForMemory(session.name(), session.vm().memoryBytes());
     }
   }
 

@@ -271,7 +271,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   /// Returns the pool's reserve.
   private long requireSpaceForMemory(VmSession session, PoolDirectory poolDir) throws IOException {
     FreeSpaceGuard space = FreeSpaceGuard.in(context, poolDir.folder());
-    space.requireForMemory(session.name(), session.vm().inside().memoryBytes());
+    space.requireForMemory(session.name(), session.vm().memoryBytes());
     return space.kept();
   }
 
