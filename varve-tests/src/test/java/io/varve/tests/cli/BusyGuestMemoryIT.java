@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.vm.GuestPhase;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.VmState;
 import io.varve.testkit.Await;
@@ -204,6 +205,14 @@ class BusyGuestMemoryIT {
           return watchdogs.stream().allMatch(each -> each.info().commandLine().isEmpty());
         });
     assertThat(peak.get()).isLessThan(POOL_BYTES);
+    if (hypervisor == Hypervisor.LIBVIRT) {
+      // The job ends a moment after libvirt has deleted the file.
+      assertThat(used() < RAM / 8 || bed.virsh("domjobinfo", "db").contains("None")).isTrue();
+    } else {
+      try (VmSession session = VmConnector.hypervisor("db", address)) {
+        assertThat(session.vm().migration().phase()).isEqualTo(GuestPhase.RUNNING);
+      }
+    }
     Await.until("the guest runs", () -> state() == VmState.RUNNING);
     ok("vm snapshot db@two --memory");
     assertThat(used()).isLessThan(8 * RAM);
