@@ -95,6 +95,8 @@ class FencingRulesTest {
             "OpenChain",
             // Never writes to the lock file.
             "PoolLocks",
+            // The logs of a home, which are in no pool.
+            "PrivateFiles",
             // New files in an operation's own folder, which recovery renames or removes.
             "StateFolder");
   }

@@ -21,6 +21,7 @@ import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.health.DeferredWork;
+import io.varve.ops.json.RequestNames;
 import io.varve.ops.protection.HostRuleRun;
 import io.varve.ops.sharing.Router;
 import io.varve.ops.vm.DomainRefusals;
@@ -146,7 +147,8 @@ public final class Dispatcher {
       Observer observer,
       BooleanSupplier ownsJobs) {
     RequestContext context = new RequestContext(environment, audit, caller, observer);
-    DeferredWork left = new DeferredWork(context, RequestIds.names(request), HostRuleRun::hasRules);
+    DeferredWork left =
+        new DeferredWork(context, RequestNames.withoutIds(request), HostRuleRun::hasRules);
     if (operation.audited()
         && !operation.method().equals("GET")
         && !operation.equals(ScheduleOperations.UPKEEP)) {
@@ -183,7 +185,7 @@ public final class Dispatcher {
       ApiException failure =
           DomainRefusals.explain(
               e instanceof ApiException own ? own : new ApiException(Problems.of(e), e),
-              RequestIds.names(request),
+              RequestNames.withoutIds(request),
               context);
       trail.failed(failure.problem());
       left.end(

@@ -9,43 +9,28 @@ import io.varve.engine.view.NameWithId;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.json.RecordFields;
+import io.varve.ops.json.RequestNames;
 import io.varve.ops.vm.VmSnapshotIds;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 
 /// Checks the ids of a request whose `vm`, `vms`, `disk` or `snapshot` is a [NameWithId], and
 /// removes them, so that handlers see only names. The engine itself checks the ids of the snapshots
 /// that it recovers, and of a list that it deletes.
-public final class RequestIds {
-  private static final List<String> FIELDS = List.of("vm", "vms", "disk", "snapshot");
-
+final class RequestIds {
   private RequestIds() {}
-
-  /// The request with plain names, unchecked: for routing and for display.
-  public static <Q extends Record> Q names(Q request) {
-    Q named = request;
-    for (String field : FIELDS) {
-      if (hasId(request, field)) {
-        List<String> names = values(request, field).stream().map(NameWithId::name).toList();
-        boolean list = RecordFields.value(request, field) instanceof List;
-        named = RecordFields.with(named, field, list ? names : names.getFirst());
-      }
-    }
-    return named;
-  }
 
   /// The request for its handler.
   ///
   /// @throws io.varve.engine.NotFoundException if a name does not belong to its id
   static <Q extends Record> Q checked(Q request, OperationContext context) throws IOException {
-    if (FIELDS.stream().noneMatch(field -> hasId(request, field))) {
+    if (!RequestNames.hasIds(request)) {
       return request;
     }
-    Q named = names(request);
-    List<NameWithId> vms = new ArrayList<>(values(request, "vm"));
-    vms.addAll(values(request, "vms"));
+    Q named = RequestNames.withoutIds(request);
+    List<NameWithId> vms = new ArrayList<>(RequestNames.values(request, "vm"));
+    vms.addAll(RequestNames.values(request, "vms"));
     for (NameWithId vm : vms) {
       if (vm.id() != null
           && !vm.accepts(context.internals().vmDirectory().id(vm.name()).orElse(null))) {
@@ -80,20 +65,5 @@ public final class RequestIds {
           ProblemCode.SNAPSHOT_NOT_FOUND, "snapshot '" + address.at(snapshot.name()) + "'");
     }
     return named;
-  }
-
-  private static boolean hasId(Record request, String field) {
-    return values(request, field).stream().anyMatch(each -> each.id() != null);
-  }
-
-  private static List<NameWithId> values(Record request, String field) {
-    Object value = RecordFields.value(request, field);
-    List<NameWithId> values = new ArrayList<>();
-    for (Object each : value instanceof List<?> all ? all : Collections.singleton(value)) {
-      if (each instanceof String text) {
-        values.add(NameWithId.parse(text));
-      }
-    }
-    return values;
   }
 }

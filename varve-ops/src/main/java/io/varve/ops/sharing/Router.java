@@ -18,8 +18,8 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
-import io.varve.ops.dispatch.RequestIds;
 import io.varve.ops.json.RecordFields;
+import io.varve.ops.json.RequestNames;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.UUID;
@@ -85,7 +85,8 @@ public final class Router {
   private <Q extends Record, R> R route(
       Operation<Q, R> operation, Q request, Handler<Q, R> handler, String id) throws IOException {
     Placement placement = placement(operation, request);
-    RequestScope scope = RequestScope.of(context.varve(), placement, RequestIds.names(request));
+    RequestScope scope =
+        RequestScope.of(context.varve(), placement, RequestNames.withoutIds(request));
     DiskOwner owner =
         scope.owner().filter(each -> !each.host().id().equals(cluster.hostId())).orElse(null);
     boolean forwarded = context.caller().origin() != null;

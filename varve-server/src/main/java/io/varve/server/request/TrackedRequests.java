@@ -15,10 +15,10 @@ import io.varve.ops.Problems;
 import io.varve.ops.Sha256;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.dispatch.Dispatcher;
-import io.varve.ops.dispatch.RequestIds;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.Outcome;
 import io.varve.ops.json.RecordFields;
+import io.varve.ops.json.RequestNames;
 import io.varve.server.runtime.ServerLog;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
@@ -176,7 +176,7 @@ public final class TrackedRequests implements AutoCloseable {
   }
 
   private OperationStatus running(String id, Operation<?, ?> operation, Record request) {
-    Record named = RequestIds.names(request);
+    Record named = RequestNames.withoutIds(request);
     List<String> command = new ArrayList<>(List.of(operation.id()));
     for (RecordComponent field : request.getClass().getRecordComponents()) {
       if (operation.inPath(field.getName())) {

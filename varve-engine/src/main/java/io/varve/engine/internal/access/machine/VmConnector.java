@@ -63,6 +63,12 @@ public final class VmConnector {
     return VmLinks.identities(address);
   }
 
+  /// True if its hypervisor has any VM with the name in this address.
+  public static boolean isTaken(String address) throws VmException {
+    return identities(address).stream()
+        .anyMatch(other -> addressBeside(address, other.name()).equals(address));
+  }
+
   /// See [VmLink#defaultConnection].
   public static Optional<String> defaultConnection(String address, Map<String, String> environment)
       throws IOException {

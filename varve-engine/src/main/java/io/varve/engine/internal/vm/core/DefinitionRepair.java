@@ -34,7 +34,6 @@ import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
-import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
@@ -72,7 +71,8 @@ record DefinitionRepair(
     try {
       return !corrections(vm).isEmpty() || !lostFiles(vm).isEmpty();
     } catch (VmGoneException _) {
-      return newestState(disks.recordedDisks(vm)).isPresent() && !isNameTaken(vm);
+      return newestState(disks.recordedDisks(vm)).isPresent()
+          && !VmConnector.isTaken(vm.guestAddress());
     }
   }
 
@@ -279,12 +279,6 @@ record DefinitionRepair(
         && new OwnFiles(context).layer(file) == null;
   }
 
-  static boolean isNameTaken(RegisteredVm vm) throws VmException {
-    return VmConnector.identities(vm.guestAddress()).stream()
-        .anyMatch(other ->
-            VmConnector.addressBeside(vm.guestAddress(), other.name()).equals(vm.guestAddress()));
-  }
-
   /// Changes the VM that a snapshot describes, before it is defined.
   interface Adjustment {
     NewVm apply(NewVm stored) throws IOException;
@@ -293,7 +287,7 @@ record DefinitionRepair(
   List<VmCloneChange> define(
       RegisteredVm vm, List<ResolvedDisk> own, boolean trust, Adjustment adjustment, boolean dryRun)
       throws IOException {
-    if (isNameTaken(vm)) {
+    if (VmConnector.isTaken(vm.guestAddress())) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "another domain has the name of VM '%s'".formatted(vm.name()),

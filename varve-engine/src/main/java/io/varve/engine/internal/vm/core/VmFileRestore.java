@@ -120,7 +120,7 @@ public final class VmFileRestore {
       return VmFirmware.of(connector.catalog(), vm, session.vm()).placesFor(state.files());
     } catch (VmGoneException _) {
       RegisteredVm entry = connector.catalog().require(vm);
-      if (entry.hasDefinition() && DefinitionRepair.isNameTaken(entry)) {
+      if (entry.hasDefinition() && VmConnector.isTaken(entry.guestAddress())) {
         return List.of();
       }
       List<VmFile> destinations = new ArrayList<>();
