@@ -110,6 +110,26 @@ class ImageDamageIT {
     assertThat(damage()).isPresent();
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void findsAClusterWithTwoUsesAfterACrash(boolean table) throws IOException {
+    qemu.create(image, SIZE, "lazy_refcounts=on");
+    qemu.io(image, List.of("write -P 1 0 1M"));
+    assertThat(qemu.img("snapshot", "-c", "shared", image.toString()).exit()).isZero();
+    qemu.ioRun(image, List.of("-t", "writethrough"), List.of("write -P 2 0 128k", "sigraise 9"));
+    assertThat(damage()).isEmpty();
+    try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
+      // Points the second guest cluster at the L2 table, or at the data of the first.
+      file.seek(40);
+      file.seek(file.readLong());
+      long l1Entry = file.readLong();
+      file.seek(l1Entry & Long.MAX_VALUE);
+      long l2Entry = file.readLong();
+      file.writeLong(table ? l1Entry : l2Entry);
+    }
+    assertThat(damage()).get().asString().contains("is damaged");
+  }
+
   @Test
   void acceptsLeakedClusters() throws IOException {
     qemu.create(image, SIZE, "compat=1.1");

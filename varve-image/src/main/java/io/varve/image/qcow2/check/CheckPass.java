@@ -72,6 +72,9 @@ final class CheckPass {
     if (failure == null && withRefcounts) {
       failure = compare(snapshots);
     }
+    if (failure == null && !withRefcounts && tally.sound()) {
+      new OverlapCheck(image, tally, references).run();
+    }
     if (failure != null || !withRefcounts) {
       return report(failure);
     }
