@@ -80,6 +80,11 @@ public final class LibvirtDaemon implements Closeable {
     return start(false, LibvirtNamespace.isAvailable(), true);
   }
 
+  /// Like [#startWithoutHook()], and logs its API calls for [#calls].
+  public static LibvirtDaemon startCountingWithoutHook() throws IOException {
+    return start(false, false, true);
+  }
+
   /// How often the daemon has run a function of its API, such as `virDomainGetXMLDesc`.
   public long calls(String function) throws IOException {
     try (Stream<String> lines = Files.lines(folder.resolve("log"))) {

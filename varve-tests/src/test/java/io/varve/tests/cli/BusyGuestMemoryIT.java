@@ -26,6 +26,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -57,7 +58,7 @@ class BusyGuestMemoryIT {
 
   @BeforeAll
   static void startLibvirt() throws IOException {
-    daemon = LibvirtDaemon.startWithoutHook();
+    daemon = LibvirtDaemon.startCountingWithoutHook();
   }
 
   @AfterAll
@@ -178,6 +179,27 @@ class BusyGuestMemoryIT {
           .hasMessageContaining("no space left in the pool");
     }
     assertThat(folder.resolve("memory")).doesNotExist();
+    assertThat(state()).isEqualTo(VmState.RUNNING);
+  }
+
+  /// A second pause would replace the first in the outcome.
+  @Test
+  void aGuestThatWasPausedForTheWholeSaveIsNotPausedAgain() throws IOException {
+    start(Hypervisor.LIBVIRT);
+    Path folder = Files.createDirectory(pool.root().resolve("state"));
+    LibvirtDaemon.give(folder);
+    Path memory = folder.resolve("memory");
+    long before = daemon.calls("virDomainSuspend");
+    try (VmSession session = VmConnector.hypervisor("db", address)) {
+      // The guest runs only for a moment before the job ends.
+      for (int i = 0; i < 6; i++) {
+        session
+            .vm()
+            .switchTo(List.of(), new SwitchOrder(false, memory, null, null, POOL_BYTES - 2 * RAM));
+        Files.delete(memory);
+      }
+    }
+    assertThat(daemon.calls("virDomainSuspend")).isEqualTo(before);
     assertThat(state()).isEqualTo(VmState.RUNNING);
   }
 

@@ -91,6 +91,8 @@ public final class MemorySave {
   }
 
   private void supervise(LibvirtDomain calls) {
+    // libvirt resumes the guest shortly before the job ends, which is no reason for another pause.
+    boolean mayPause = !paused;
     while (!ended) {
       long written = budget.file().toFile().length();
       // Before the file exists, libvirt would take the guest for one that is to stay paused.
@@ -100,10 +102,13 @@ public final class MemorySave {
         if (action == MemoryBudget.Action.CANCEL) {
           calls.migration().abort();
           cancelled = true;
-        } else if (action == MemoryBudget.Action.PAUSE && calls.state() == LibvirtState.RUNNING) {
+        } else if (action == MemoryBudget.Action.PAUSE
+            && mayPause
+            && calls.state() == LibvirtState.RUNNING) {
           pausedAt = System.nanoTime();
           paused = true;
           calls.suspend();
+          mayPause = false;
         }
       } catch (LibvirtException e) {
         troubles.add("The size of the saved memory could not be limited: " + e.getMessage() + ".");
