@@ -118,6 +118,24 @@ class NamesakeIT {
   }
 
   @Test
+  void aDomainWithItsSystemDiskAsADataDiskIsAnotherVm() throws IOException {
+    adopt();
+    reinstall(VirtInstall.BIOS, newImage(), bed.file("web"));
+    assertNotUndefined();
+  }
+
+  @Test
+  void aDomainWithItsOnlyPoolDiskAtTheSameDeviceIsTheVm() throws IOException {
+    Path outside = newImage();
+    install(VirtInstall.BIOS, outside, bed.disk("data"));
+    bed.add("web");
+    ok("vm snapshot web@old");
+    reinstall(VirtInstall.BIOS, outside, bed.file("data"));
+    ok("vm delete web --undefine --yes");
+    assertThat(bed.virsh("list", "--all", "--name")).isBlank();
+  }
+
+  @Test
   void aVmWithoutDisksHasNoSuccessor() throws IOException {
     install(VirtInstall.BIOS);
     bed.add("web");

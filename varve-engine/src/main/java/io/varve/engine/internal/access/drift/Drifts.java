@@ -185,7 +185,7 @@ public record Drifts(Context context, List<UUID> recorded) {
   }
 
   /// The disk's device in its newest VM snapshot; empty if it has none.
-  private String lastDevice(ResolvedDisk disk) throws IOException {
+  public String lastDevice(ResolvedDisk disk) throws IOException {
     VmStates states = new VmStates(context);
     return states.oldestFirst(states.all()).reversed().stream()
         .map(SavedVmState::record)

@@ -7,6 +7,7 @@ import io.varve.engine.internal.access.drift.FormerFiles;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.OwnFiles;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -172,7 +173,9 @@ final class VmLocator {
     disks.forEach(disk -> ids.add(disk.id() == null ? catalog.idOf(disk.address()) : disk.id()));
     for (VmDisk disk : vm.disks()) {
       LayerRow layer = disk.writable() ? files.layer(disk.file()) : null;
-      if (layer != null && ids.contains(layer.disk())) {
+      if (layer != null
+          && ids.contains(layer.disk())
+          && isInPlace(entry, vm, disk, files.diskOfLayer(disk.file()))) {
         return true;
       }
     }
@@ -181,6 +184,7 @@ final class VmLocator {
           drift.kind() == Drift.Kind.OUTDATED
               && PoolDirectory.layerOf(drift.device().file()).isPresent();
       if (ids.contains(drift.disk().disk().id())
+          && isInPlace(entry, vm, drift.device(), drift.disk())
           && (namesLayer
               || drift.kind() == Drift.Kind.OVERLAY
               || FormerFiles.isOriginal(
@@ -190,6 +194,16 @@ final class VmLocator {
     }
     return vm.served().stream()
         .anyMatch(disk -> disks.stream().anyMatch(seen -> seen.address().equals(disk.name())));
+  }
+
+  /// True if a successor has the disk first, or as its former device. A new installation may have
+  /// the old system disk attached to copy files from it.
+  private boolean isInPlace(
+      RegisteredVm entry, RunningVm vm, VmDisk device, @Nullable ResolvedDisk disk)
+      throws IOException {
+    return entry.id() == null
+        || vm.disks().stream().filter(VmDisk::writable).limit(1).anyMatch(device::equals)
+        || (disk != null && device.device().equals(entry.drifts(files.context()).lastDevice(disk)));
   }
 
   /// The address of the VM that has a recorded disk; null if none has.
