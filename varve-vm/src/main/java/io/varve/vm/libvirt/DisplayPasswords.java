@@ -105,7 +105,8 @@ final class DisplayPasswords {
 
   /// How the user sets a password.
   static String cure(DomainAddress address) {
-    return "add passwd='...' to <graphics>, which applies from the VM's next start, with: " + address.virsh("edit");
+    return "add passwd='...' to <graphics>, which applies from the VM's next start, with: "
+        + address.virsh("edit");
   }
 
   private static List<String> recorded(String xml, boolean password) {
