@@ -24,6 +24,6 @@ public record Flattening(
     implements Judged {
   @Override
   public @Nullable Problem failedPart(Record request) {
-    return Job.failures(jobResults.stream());
+    return Job.failuresAndBlocked(jobResults.stream());
   }
 }

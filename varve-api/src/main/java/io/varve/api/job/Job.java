@@ -44,9 +44,19 @@ public record Job(
 
   /// Null unless one of these jobs has failed.
   public static @Nullable Problem failures(Stream<Job> jobs) {
+    return failuresAndBlocked(jobs.filter(job -> job.state == JobState.FAILED));
+  }
+
+  /// Null unless one of these jobs [#needsAction], for a request whose work they are.
+  public static @Nullable Problem failuresAndBlocked(Stream<Job> jobs) {
     return Judged.failures(
-        jobs.filter(job -> job.state == JobState.FAILED)
+        jobs.filter(Job::needsAction)
             .map(job ->
-                "job %s of %s has failed: %s".formatted(job.shortId(), job.subject, job.reason)));
+                "job %s of %s %s: %s"
+                    .formatted(
+                        job.shortId(),
+                        job.subject,
+                        job.state == JobState.FAILED ? "has failed" : "is blocked",
+                        job.reason)));
   }
 }

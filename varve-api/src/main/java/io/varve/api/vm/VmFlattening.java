@@ -17,6 +17,6 @@ public record VmFlattening(
     implements Judged {
   @Override
   public @Nullable Problem failedPart(Record request) {
-    return Job.failures(disks.stream().flatMap(disk -> disk.jobResults().stream()));
+    return Job.failuresAndBlocked(disks.stream().flatMap(disk -> disk.jobResults().stream()));
   }
 }

@@ -4,6 +4,9 @@ package io.varve.ops.scrub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.Problem;
+import io.varve.api.clone.CloneOperations;
+import io.varve.api.clone.FlattenClone;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.ReplicaComparison;
 import io.varve.api.copy.SendDisks;
@@ -38,6 +41,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -116,6 +120,21 @@ class ScrubHandlersTest {
     assertThat(repaired.pools().getFirst().repaired()).hasSize(1);
     assertThat(verify().equal()).isTrue();
     send("second");
+  }
+
+  @Test
+  void aFlattenThatDamageBlocksFails() {
+    bed.varve().clones().fast(SHOP.at("good"), List.of("clone"));
+    FlattenClone request = new FlattenClone("main", "clone", false);
+
+    assertThat(bed.call(CloneOperations.FLATTEN, request).failedPart(request))
+        .isNotNull()
+        .extracting(Problem::detail)
+        .asString()
+        .contains("is blocked", "damaged");
+
+    assertThat(scrub(true).ok()).isTrue();
+    assertThat(bed.call(CloneOperations.FLATTEN, request).failedPart(request)).isNull();
   }
 
   @Test
