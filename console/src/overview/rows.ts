@@ -13,7 +13,7 @@ export type Row = Omit<Schemas["OverviewRow"], "kind"> & {
 
 export const rowKey = ({ kind, name }: Row) => `${kind} ${name}`;
 
-/** The row in a request. An unregistered domain has no id. */
+/** The row in a request. */
 export const rowTarget = ({ name, id }: Row) => withId(name, id);
 
 /** Without the URI of a domain's libvirt. */
@@ -34,10 +34,10 @@ export function exposure(row: Row) {
 }
 
 /** The temporary clones of boot tests are left out. */
-export function domainRows(domains: Schemas["Domain"][]): Row[] {
+export function domainRows(domains: { name: string; id?: string }[]): Row[] {
   return domains
     .map(
-      ({ name }): Row => ({
+      ({ name, id }): Row => ({
         kind: "domain",
         name,
         status: null,
@@ -50,7 +50,7 @@ export function domainRows(domains: Schemas["Domain"][]): Row[] {
         problem: null,
         bootTest: null,
         redundancy: null,
-        id: null,
+        id: id ?? null,
         protection: {
           keep: null,
           to: [],

@@ -8,16 +8,17 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /// Asks the hypervisors that store VM definitions, about VMs that need not be registered. Every
 /// method may be called from any thread and throws [io.varve.engine.VarveException].
 public interface Hypervisors {
-  /// The addresses of the VMs that are not registered: those of the system's libvirt, and of every
-  /// hypervisor that has a registered VM.
+  /// The ids of the VMs that are not registered, by address: those of the system's libvirt, and of
+  /// every hypervisor that has a registered VM.
   ///
   /// @param uri of one more libvirt to ask, whose failure is only a warning; or null
-  List<String> unregistered(@Nullable String uri);
+  SortedMap<String, String> unregistered(@Nullable String uri);
 
   /// See [VmLink#defaultConnection], for libvirt. Unreadable settings are only a warning.
   Optional<String> defaultUri(Map<String, String> environment);

@@ -14,7 +14,7 @@ public record NameWithId(String name, @Nullable UUID id) {
   /// In `URI#NAME`, the name of a libvirt domain may be a UUID.
   private static final Pattern WITH_ID =
       Pattern.compile(
-          "(?s)(?![\\w+]+://)(.*[^@])#(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){3}-\\p{XDigit}{12})");
+          "(?s)(?![\\w+]+://[^#]*#[^#]*$)(.*[^@])#(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){3}-\\p{XDigit}{12})");
 
   public static NameWithId parse(String text) {
     Matcher parts = WITH_ID.matcher(text);

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.machine;
 
+import io.varve.api.ApiException;
 import io.varve.api.Permission;
+import io.varve.api.Problem;
+import io.varve.api.protection.Domain;
 import io.varve.engine.VarveException;
 import io.varve.engine.view.Mirrors;
 import io.varve.ops.OperationContext;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the libvirt connection and the domain that a request means.
@@ -31,7 +35,26 @@ public record LibvirtDomains(OperationContext context) {
 
   /// The addresses of the domains that are not registered.
   public List<String> unregistered() {
-    return context.internals().hypervisors().unregistered(defaultUri());
+    return List.copyOf(context.internals().hypervisors().unregistered(defaultUri()).keySet());
+  }
+
+  /// The domains that are not registered, as the API lists them.
+  public List<Domain> list() {
+    return context.internals().hypervisors().unregistered(defaultUri()).entrySet().stream()
+        .map(each ->
+            new Domain(each.getKey().substring(SCHEME.length()), UUID.fromString(each.getValue())))
+        .toList();
+  }
+
+  /// The refusal of a name that means one VM to Varve, and another domain to libvirt.
+  public static ApiException ambiguous(String name) {
+    return new ApiException(
+        Problem.of(
+            422,
+            "vm-refused",
+            "'%s' is the name of a registered VM, and of a different libvirt domain"
+                .formatted(name),
+            "Rename the registered one: varve vm rename %s NEW-NAME".formatted(name)));
   }
 
   /// The addresses of the unregistered domains that have this name, or `URI#NAME`. Empty for a

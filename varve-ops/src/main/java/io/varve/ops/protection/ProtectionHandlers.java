@@ -3,6 +3,7 @@ package io.varve.ops.protection;
 
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.ops.Handlers;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.system.Overviews;
 
@@ -22,7 +23,7 @@ public final class ProtectionHandlers {
     handlers.add(ProtectionOperations.UNPROTECT_HOST, HostRuleRun::unprotect);
     handlers.add(ProtectionOperations.BACK_UP_HOST, ExtraBackup::run);
     handlers.add(
-        ProtectionOperations.LIST_DOMAINS, (_, context) -> Overviews.unregistered(context));
+        ProtectionOperations.LIST_DOMAINS, (_, context) -> new LibvirtDomains(context).list());
     handlers.add(ProtectionOperations.STATUS, (_, context) -> Overviews.status(context));
   }
 }

@@ -404,12 +404,9 @@ final class ProtectionPlanner {
   /// A domain may have been renamed in libvirt, and another one created under its name.
   private void requireUnambiguous(VmView vm) {
     if (VmAddresses.isLibvirt(vm.address()) && vm.problem() == null) {
-      for (String other : Internals.of(varve).hypervisors().unregistered(null)) {
+      for (String other : Internals.of(varve).hypervisors().unregistered(null).keySet()) {
         if (other.equals(VmAddresses.LIBVIRT + vm.name()) || other.endsWith("#" + vm.name())) {
-          throw ProtectionPlan.failure(
-              "'%s' is the name of a registered VM, and of a different libvirt domain"
-                  .formatted(vm.name()),
-              "Rename the registered one: varve vm rename %s NEW-NAME".formatted(vm.name()));
+          throw LibvirtDomains.ambiguous(vm.name());
         }
       }
     }

@@ -42,7 +42,6 @@ import io.varve.ops.pool.CopyPlacement;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.repository.RepositoryVerifications;
-import io.varve.ops.vm.VmAddresses;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -165,15 +164,11 @@ public final class Overviews {
     List<Domain> all =
         gaps.list(
             "domains",
-            () -> context.caller().has(Permission.ADMINISTER) ? unregistered(context) : List.of());
+            () ->
+                context.caller().has(Permission.ADMINISTER)
+                    ? new LibvirtDomains(context).list()
+                    : List.of());
     return gaps.all().size() == known ? all : null;
-  }
-
-  public static List<Domain> unregistered(OperationContext context) {
-    return new LibvirtDomains(context)
-        .unregistered().stream()
-            .map(address -> new Domain(address.substring(VmAddresses.LIBVIRT.length())))
-            .toList();
   }
 
   private static @Nullable String hostName(OperationContext context) {

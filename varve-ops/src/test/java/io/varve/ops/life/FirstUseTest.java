@@ -279,6 +279,26 @@ class FirstUseTest {
     assertThat(problem(VmOperations.SHOW, Map.of("vm", "none")).cure()).doesNotContain("--adopt");
   }
 
+  private String listed() {
+    Domain domain = bed.call(ProtectionOperations.LIST_DOMAINS, Map.of()).getFirst();
+    return domain.name() + "#" + domain.id();
+  }
+
+  @Test
+  void aDomainThatHasTakenTheNameOfAListedOneIsNotAdopted() throws IOException {
+    bed.ops.pool("main");
+    String old = listed();
+    SimulatedLibvirt.at("libvirt:" + bed.address("web")).stored().delete();
+    bed.define("web");
+
+    assertThat(problem(ProtectionOperations.PROTECT, Map.of("vm", old, "keep", "7d")).code())
+        .isEqualTo("vm-not-found");
+    assertThat(bed.ops.varve().vms().list()).isEmpty();
+
+    bed.protect(listed(), Map.of("keep", "7d"));
+    assertThat(address("web")).endsWith(bed.address("web"));
+  }
+
   @Test
   void theDefaultConnectionIsUsedAndStoredIfTheSystemsIsUnreachable() throws IOException {
     bed.ops.pool("main");
@@ -286,7 +306,8 @@ class FirstUseTest {
       bed.define(name);
     }
     assertThat(bed.call(ProtectionOperations.LIST_DOMAINS, Map.of()))
-        .contains(new Domain(bed.address("web")));
+        .extracting(Domain::name)
+        .contains(bed.address("web"));
 
     bed.call(RelocateOperations.ADOPT_VM, Map.of("domain", "web"));
     bed.protect("moved", Map.of("keep", "7d"));

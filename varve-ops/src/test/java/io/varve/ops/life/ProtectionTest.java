@@ -344,9 +344,9 @@ class ProtectionTest {
 
   @Test
   void statusListsUnregisteredDomainsToAdministratorsOnly() {
-    libvirt.define("legacy", null);
+    UUID id = UUID.fromString(libvirt.define("legacy", null).identity().id());
 
-    assertThat(status().domains()).containsExactly(new Domain(libvirt.uri() + "#legacy"));
+    assertThat(status().domains()).containsExactly(new Domain(libvirt.uri() + "#legacy", id));
     assertThat(
             bed.call(OpsBed.token(Role.VIEWER), ProtectionOperations.STATUS, new SystemRequest())
                 .domains())

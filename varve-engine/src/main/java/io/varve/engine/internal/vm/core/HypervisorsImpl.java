@@ -34,7 +34,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -42,6 +41,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -51,7 +52,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   private static final Duration POLL = Duration.ofMillis(200);
 
   @Override
-  public List<String> unregistered(@Nullable String uri) {
+  public SortedMap<String, String> unregistered(@Nullable String uri) {
     return Problems.guard(() -> {
       Set<String> hypervisors = DomainLayers.daemons(connector.catalog().all());
       if (DomainLayers.SYSTEM_SOCKETS.stream().noneMatch(Files::isWritable)
@@ -81,16 +82,16 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
           context.warn("the domains of " + uri + " are left out", e);
         }
       }
-      Map<String, String> found = new HashMap<>();
+      SortedMap<String, String> found = new TreeMap<>();
       for (String hypervisor : domains.keySet()) {
         for (VmIdentity vm : Objects.requireNonNull(domains.get(hypervisor))) {
           String address = VmConnector.addressBeside(hypervisor, vm.name());
-          if (!registered.contains(vm.id()) && !registered.contains(address)) {
-            found.putIfAbsent(vm.id(), address);
+          if (!registered.contains(address) && registered.add(vm.id())) {
+            found.put(address, vm.id());
           }
         }
       }
-      return found.values().stream().sorted().toList();
+      return found;
     });
   }
 
