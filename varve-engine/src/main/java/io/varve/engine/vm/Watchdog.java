@@ -10,10 +10,18 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// A separate process that runs a main class if this process dies. Until then it is only a shell
-/// that waits for its standard input to close.
+/// that waits for its standard input to close. It also continues this process if that is stopped,
+/// as by Ctrl-Z, which would do the same harm as its death.
 public final class Watchdog implements Closeable {
   private static final String SCRIPT =
-      "trap '' TERM; echo ready; read -r line; [ \"$line\" = done ] || exec \"$@\" >/dev/null";
+      """
+      trap '' TERM
+      while kill -CONT $PPID; do sleep 0.1; done >/dev/null &
+      echo ready
+      read -r line
+      kill -KILL $!
+      [ "$line" = done ] || exec "$@" >/dev/null
+      """;
 
   private final Process process;
 

@@ -12,6 +12,7 @@ import io.varve.engine.vm.VmState;
 import io.varve.testkit.Await;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ScratchFileSystem;
+import io.varve.testkit.ToolRun;
 import io.varve.testkit.UnixSocket;
 import io.varve.testkit.VirtInstall;
 import java.io.IOException;
@@ -203,10 +204,7 @@ class BusyGuestMemoryIT {
     assertThat(state()).isEqualTo(VmState.RUNNING);
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void theSaveOfAKilledCommandEnds(Hypervisor hypervisor) throws Exception {
-    start(hypervisor);
+  private Process startSaving() throws IOException {
     ProcessBuilder builder =
         new ProcessBuilder(
             PackagedProgram.launcher().toString(), "vm", "snapshot", "db@one", "--memory");
@@ -215,6 +213,29 @@ class BusyGuestMemoryIT {
     while (used() < RAM / 8 && command.isAlive()) {
       Thread.onSpinWait();
     }
+    return command;
+  }
+
+  /// Ctrl-Z stops the command, but not the hypervisor's save.
+  @Test
+  void aStoppedCommandContinuesToLimitTheSave() throws Exception {
+    start(Hypervisor.LIBVIRT);
+    Process command = startSaving();
+    try {
+      ToolRun.of(List.of("kill", "-STOP", String.valueOf(command.pid()))).ok();
+      Await.until("the command ends", () -> !command.isAlive());
+      assertThat(command.exitValue()).isZero();
+      assertThat(used()).isLessThan(8 * RAM);
+    } finally {
+      command.destroyForcibly();
+    }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void theSaveOfAKilledCommandEnds(Hypervisor hypervisor) throws Exception {
+    start(hypervisor);
+    Process command = startSaving();
     List<ProcessHandle> watchdogs = command.children().toList();
     command.destroyForcibly().waitFor();
 
