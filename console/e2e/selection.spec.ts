@@ -81,15 +81,16 @@ test("an open dialog does not act on a new snapshot of the same name", async ({ 
   await other.take("monday");
   await other.visit();
   for (const action of ["Hold", "Describe", "Clone", "Revert", "Delete"]) {
+    // A refused preview gets no answer, so the dialog does not notice the change by itself.
+    await page.route(/deletion-previews|\/revert/, async (route) => {
+      if (route.request().headers().prefer) return route.continue();
+      const response = await route.fetch();
+      if (response.ok()) await route.fulfill({ response });
+    });
     await snapshot(page, "monday").check();
     await button(page, action).click();
     const run = dialog(page).locator("button[type=submit]");
     await expect(run).toHaveAttribute("aria-disabled", "false");
-    // Previews get no answer, so the dialog does not notice the change by itself.
-    await page.route(/deletion-previews|\/revert/, (route) => {
-      const request = route.request();
-      if (request.headers().prefer) return route.continue();
-    });
     await other.replace("monday");
     await run.click();
     await expect(dialog(page).getByRole("alert")).toContainText("no longer exists under that name");
