@@ -8,6 +8,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// The packages, judged by the tools of their distributions.
 @Tag("package")
@@ -56,6 +58,43 @@ class PackageFormatsIT {
     PackageHost.requireTool("rpmbuild");
     assertThat(host.run("rpm --dbpath \"$PWD/rpm-db\" -qp --requires packages/*.rpm", false))
         .contains("(libvirt-client >= 9.0 if libvirt-daemon-driver-qemu)");
+  }
+
+  /// Debian 12's abstraction includes only the local file, and fails to compile without it.
+  @ParameterizedTest
+  @CsvSource({
+    "'#include <local/abstractions/libvirt-qemu>', 1",
+    "include if exists <abstractions/libvirt-qemu.d>, 0"
+  })
+  void libvirtReadsTheAppArmorRulesUntilThePurge(String abstraction, int includes)
+      throws Exception {
+    String scripts =
+        """
+        export DPKG_ROOT=$PWD/apparmor-root
+        mkdir -p apparmor-root/etc/apparmor.d/{,local/}abstractions
+        cd apparmor-root/etc/apparmor.d
+        script() { sh "$DPKG_ROOT/../root/var/lib/dpkg/info/varve.$1" "$2"; }
+        local=local/abstractions/libvirt-qemu
+        """;
+    String install =
+        """
+        echo '%s' >abstractions/libvirt-qemu
+        printf '/srv/** r, # no line end' >$local
+        script postinst configure
+        script postinst configure
+        cat $local
+        """
+            .formatted(abstraction);
+    assertThat(host.run(scripts + install, false).lines())
+        .startsWith("/srv/** r, # no line end")
+        .filteredOn("include if exists <abstractions/libvirt-qemu.d/varve>"::equals)
+        .hasSize(includes);
+    assertThat(host.run(scripts + "script postrm purge; cat $local", false).lines())
+        .containsExactly("/srv/** r, # no line end");
+
+    host.run(scripts + ": >$local; script postinst configure; script postrm purge", false);
+    assertThat(folder.resolve("apparmor-root/etc/apparmor.d/local/abstractions/libvirt-qemu"))
+        .isEmptyFile();
   }
 
   @Test

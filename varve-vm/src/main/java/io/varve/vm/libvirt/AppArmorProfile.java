@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// and no job starts, so a client that is killed leaves nothing behind.
 ///
 /// The new profile has every file that the definition names, even if it was deleted. The kernel
-/// does not revoke access through descriptors that are already open.
+/// does not revoke access through descriptors that QEMU has already used.
 ///
 /// @param rules the part of the profile that libvirt generates
 record AppArmorProfile(Domain domain, Path rules) {
