@@ -98,7 +98,7 @@ export function layOut<N extends TreeNode>(nodes: N[], rules: Rules<N>): Row<N>[
       }
       run = [];
     }
-    for (let node: N | undefined = first; node; ) {
+    for (let node: N | undefined = first; node;) {
       const next = successor(node);
       if (next && childrenOf(node).length === 1 && rules.isPlain(node)) {
         run.push(node);
