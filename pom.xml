@@ -44,32 +44,32 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
 
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.3.0</awaitility.version>
-    <awssdk.version>2.59.7</awssdk.version>
-    <bouncycastle.version>1.84</bouncycastle.version>
-    <errorprone.version>2.52.0</errorprone.version>
+    <awaitility.version>4.4.1</awaitility.version>
+    <awssdk.version>2.61.10</awssdk.version>
+    <bouncycastle.version>1.87</bouncycastle.version>
+    <errorprone.version>2.54.0</errorprone.version>
     <googlejavaformat.version>2.0.0</googlejavaformat.version>
-    <httpcore.version>5.4.3</httpcore.version>
-    <jackson.annotations.version>2.22</jackson.annotations.version>
-    <jackson.version>3.2.4</jackson.version>
+    <httpcore.version>5.5.1</httpcore.version>
+    <jackson.annotations.version>2.23</jackson.annotations.version>
+    <jackson.version>3.3.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
-    <jetty.version>12.1.15</jetty.version>
+    <jetty.version>12.1.16</jetty.version>
     <jsonschema.version>3.0.9</jsonschema.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
-    <logback.version>1.6.6</logback.version>
+    <logback.version>1.6.10</logback.version>
     <jakarta-mail.version>2.1.5</jakarta-mail.version>
     <angus-mail.version>2.0.5</angus-mail.version>
     <mime4j.version>0.8.16</mime4j.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <picocli.version>4.7.7</picocli.version>
     <prometheus.version>1.10.0</prometheus.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml.version>2.7</snakeyaml.version>
-    <sqlite.version>3.54.1.0</sqlite.version>
-    <zstd.version>1.5.7-28</zstd.version>
+    <sqlite.version>3.55.0.0</sqlite.version>
+    <zstd.version>1.6.0-3</zstd.version>
   </properties>
 
   <dependencyManagement>
@@ -305,7 +305,7 @@
         </plugin>
         <plugin>
           <artifactId>maven-deploy-plugin</artifactId>
-          <version>3.1.4</version>
+          <version>3.2.0</version>
         </plugin>
         <plugin>
           <artifactId>maven-jar-plugin</artifactId>
@@ -322,7 +322,7 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
-          <version>3.6.4</version>
+          <version>3.8.1</version>
         </plugin>
         <plugin>
           <artifactId>maven-compiler-plugin</artifactId>
@@ -343,7 +343,7 @@
         <!-- For "mvn test" in one module. "./varve test" runs all tests: see docs/adr/0063. -->
         <plugin>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <argLine>--enable-native-access=ALL-UNNAMED -Xmx2g</argLine>
             <useModulePath>false</useModulePath>
@@ -360,7 +360,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <id>enforce</id>
@@ -370,30 +370,14 @@
             <configuration>
               <rules>
                 <requireMavenVersion>
-                  <version>[3.8.7,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
                 <requireJavaVersion>
-                  <version>[17,)</version>
+                  <version>[25,)</version>
                 </requireJavaVersion>
                 <dependencyConvergence/>
                 <banDuplicatePomDependencyVersions/>
               </rules>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <!-- Whatever JDK runs Maven: the code is compiled and tested with JDK 25. -->
-      <plugin>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <version>3.3.0</version>
-        <executions>
-          <execution>
-            <id>jdk25</id>
-            <goals>
-              <goal>select-jdk-toolchain</goal>
-            </goals>
-            <configuration>
-              <version>[25,26)</version>
             </configuration>
           </execution>
         </executions>
@@ -409,7 +393,7 @@
         <plugins>
           <plugin>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.4.0</version>
+            <version>3.5.0</version>
             <executions>
               <execution>
                 <goals>
@@ -449,38 +433,6 @@
       <properties>
         <maven.test.skip>true</maven.test.skip>
       </properties>
-    </profile>
-
-    <!-- maven-jar-plugin reads the module descriptor with the JDK that runs Maven, and JDK 17 cannot
-         read one of JDK 25: compile that one file again for 17. The classes stay as they are. -->
-    <profile>
-      <id>descriptor-for-older-jdk</id>
-      <activation>
-        <jdk>[17,25)</jdk>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>module-descriptor</id>
-                <phase>process-classes</phase>
-                <goals>
-                  <goal>compile</goal>
-                </goals>
-                <configuration>
-                  <release>17</release>
-                  <proc>none</proc>
-                  <includes>
-                    <include>module-info.java</include>
-                  </includes>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
   </profiles>
 </project>

@@ -3,8 +3,7 @@
 
 need_maven() {
   command -v mvn >/dev/null 2>&1 && return 0
-  say "mvn not found on the PATH. Building a checkout requires Maven."
-  say "Install Maven 3.8.7 or newer, for example: apt-get install maven"
+  say "mvn not found on the PATH. Building a checkout requires Maven 3.10 or later."
   exit 1
 }
 

@@ -29,7 +29,13 @@ jobs:
       - name: Install the prerequisites
         run: |
           apt-get update -q
-          apt-get install -y -q --no-install-recommends openjdk-25-jdk-headless maven e2fsprogs
+          apt-get install -y -q --no-install-recommends openjdk-25-jdk-headless maven libatomic1 e2fsprogs
+          # Debian's Maven is too old for the build, and only fetches a newer one.
+          mvn -B -q dependency:unpack -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory=/opt
+          echo /opt/apache-maven-3.10.3/bin >>"$GITHUB_PATH"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: actions/checkout@v4
         with:
           persist-credentials: false

@@ -44,7 +44,8 @@ public final class PageFiles {
               503,
               "no-console",
               "the console's page is missing from " + folder,
-              "In a checkout, install npm and run dev/build-console. The package includes it."));
+              "In a checkout, install Node.js and run dev/build-console. The package includes"
+                  + " it."));
     }
   }
 
