@@ -11,7 +11,7 @@ import java.util.List;
 /// @param program the QEMU to run
 /// @param disks qcow2 images that the guest writes its numbers to, one to eight
 /// @param words what the guest's first process is told: see `dev/guest/init`
-/// @param nodes true to give the disks as `-blockdev`, with node names `disk0` and `disk1`; false
+/// @param nodes true to give the disks as `-blockdev`, with node names "disk0" and "disk1"; false
 ///   for `-drive`
 /// @param options further options of each disk's `-drive`, or of its file's `-blockdev`
 /// @param monitors how many QMP sockets there are
