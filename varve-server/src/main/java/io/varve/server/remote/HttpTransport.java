@@ -26,7 +26,6 @@ import org.apache.hc.core5.http.HttpEntity;
 import org.apache.hc.core5.http.HttpException;
 import org.apache.hc.core5.http.config.Http1Config;
 import org.apache.hc.core5.http.impl.io.DefaultBHttpClientConnection;
-import org.apache.hc.core5.http.io.entity.ByteArrayEntity;
 import org.apache.hc.core5.http.message.BasicClassicHttpRequest;
 import org.jspecify.annotations.Nullable;
 
@@ -133,13 +132,10 @@ public final class HttpTransport {
     if (json != null) {
       request.setHeader("Content-Type", "application/json");
       request.setHeader("Content-Length", json.length);
-      request.setEntity(new ByteArrayEntity(json, null));
     }
     Socket socket = connector.connect();
     try {
-      DefaultBHttpClientConnection connection = new DefaultBHttpClientConnection(LIMITS);
-      connection.bind(socket);
-      return new Response(socket, exchange(connection, request));
+      return new Response(socket, exchange(socket, request, json));
     } catch (HttpException e) {
       socket.close();
       throw new IOException("invalid response from " + address + ": " + e.getMessage(), e);
@@ -150,12 +146,17 @@ public final class HttpTransport {
   }
 
   private static ClassicHttpResponse exchange(
-      DefaultBHttpClientConnection connection, ClassicHttpRequest request)
+      Socket socket, ClassicHttpRequest request, byte @Nullable [] body)
       throws IOException, HttpException {
+    DefaultBHttpClientConnection connection = new DefaultBHttpClientConnection(LIMITS);
+    connection.bind(socket);
     try {
       connection.sendRequestHeader(request);
-      connection.sendRequestEntity(request);
       connection.flush();
+      if (body != null) {
+        // HttpCore would close the connection if this fails, and lose the response.
+        socket.getOutputStream().write(body);
+      }
     } catch (InterruptedIOException e) {
       throw e;
     } catch (IOException _) {
