@@ -11,7 +11,7 @@ import org.w3c.dom.Element;
 
 /// The machine types of one emulator, from libvirt's capabilities.
 ///
-/// @param machines the `machine` elements
+/// @param machines the elements that describe machine types
 record MachineTypes(List<Element> machines) {
   /// The versioned names of each family, by QEMU's alias for its newest member.
   private static final Map<String, Pattern> FAMILIES =
