@@ -75,7 +75,9 @@ class GuestSurvivalIT {
     daemon.console("db").awaitProgress();
     bed.killBackupAndWatchdog("db", "read", 1);
     daemon.console("db").awaitProgress();
-    vms.virsh("backup-dumpxml db");
+    // A second export of a disk would crash QEMU at the end of about one job in a hundred.
+    assertThat(vms.virsh("qemu-monitor-command db query-block-exports").split("node-name", -1))
+        .hasSize(1 + 2);
     vms.ok("vm snapshot db@last");
     daemon.console("db").awaitProgress();
 

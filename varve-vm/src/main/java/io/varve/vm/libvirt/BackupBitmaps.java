@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmStorage;
+import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.vm.qmp.DirtyBitmaps;
 import io.varve.vm.qmp.SharedMonitor;
 import java.nio.charset.StandardCharsets;
@@ -177,16 +178,27 @@ final class BackupBitmaps {
     return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).toString();
   }
 
-  /// Exports the changes of a disk on the NBD server of the running job.
+  /// Replaces the running job's export of a disk with one that also has its changes.
   ///
-  /// @return the NBD context that has them
+  /// A second export would corrupt the heap of a QEMU before 8.1 now and then: when the job ends,
+  /// the removal of one export drains the other, whose client then runs in the main thread and in
+  /// the disk's I/O thread.
+  ///
+  /// @return the NBD context that has the changes
   String exportChanges(Plan plan, String device, String export) throws VmException {
-    qemu.export(
-        Objects.requireNonNull(plan.nodes.get(device)),
-        Objects.requireNonNull(plan.base),
-        export,
-        export);
+    qemu.copy(
+        Objects.requireNonNull(plan.nodes.get(device)), Objects.requireNonNull(plan.base), export);
+    qemu.replaceExport(caller.answer(() -> scratchNode(device)), export);
     return "qemu:dirty-bitmap:" + export;
+  }
+
+  private String scratchNode(String device) throws LibvirtException, VmException {
+    String job = domain.calls().backup().job().orElse("<domainbackup/>");
+    return Xml.descendants(Xml.parse(job).getDocumentElement(), "disks", "disk").stream()
+        .filter(disk -> disk.getAttribute("name").equals(device))
+        .map(disk -> "libvirt-" + disk.getAttribute("index") + "-format")
+        .findFirst()
+        .orElseThrow(() -> BackupJob.ended(domain));
   }
 
   /// Removes all of the owner's bitmaps. It must have no job.

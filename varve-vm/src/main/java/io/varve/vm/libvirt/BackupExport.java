@@ -11,12 +11,9 @@ import org.jspecify.annotations.Nullable;
 
 /// A disk that QEMU exports for a [BackupJob].
 ///
-/// @param changes null if they are unknown
-record BackupExport(NbdClient client, @Nullable Changes changes, BackupWatchdog watchdog)
+/// @param changes the NBD context of its dirty bitmap; null if the changes are unknown
+record BackupExport(NbdClient client, @Nullable String changes, BackupWatchdog watchdog)
     implements VmBackup.Image {
-
-  /// The export of a dirty bitmap.
-  record Changes(NbdClient client, String context) {}
 
   @Override
   public long size() throws IOException {
@@ -27,22 +24,19 @@ record BackupExport(NbdClient client, @Nullable Changes changes, BackupWatchdog 
   /// old hole. The second query finds that data in the scratch file.
   @Override
   public BitSet data(long offset, long length) throws IOException {
-    BitSet blocks = map(client, Export.ALLOCATION, offset, length, Export.ZERO, 0);
+    BitSet blocks = map(Export.ALLOCATION, offset, length, Export.ZERO, 0);
     if (blocks.cardinality() < Math.ceilDiv(length, VmBackup.BLOCK)) {
-      blocks.or(map(client, Export.ALLOCATION, offset, length, Export.ZERO, 0));
+      blocks.or(map(Export.ALLOCATION, offset, length, Export.ZERO, 0));
     }
     return blocks;
   }
 
   @Override
   public @Nullable BitSet changed(long offset, long length) throws IOException {
-    return changes == null
-        ? null
-        : map(changes.client, changes.context, offset, length, Export.DIRTY, Export.DIRTY);
+    return changes == null ? null : map(changes, offset, length, Export.DIRTY, Export.DIRTY);
   }
 
-  private static BitSet map(
-      NbdClient client, String context, long offset, long length, long mask, long wanted)
+  private BitSet map(String context, long offset, long length, long mask, long wanted)
       throws IOException {
     BitSet blocks = new BitSet();
     long[] at = {0};

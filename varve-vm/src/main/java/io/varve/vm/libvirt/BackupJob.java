@@ -244,7 +244,7 @@ final class BackupJob implements VmBackup.Reading {
     Definition now = caller.answer(domain::now);
     watchdog.report(BackupWatchdog.Event.BEGUN);
     if (!BackupBitmaps.images(now, sizes).equals(BackupBitmaps.images(live, sizes))) {
-      throw ended();
+      throw ended(domain);
     }
   }
 
@@ -275,14 +275,11 @@ final class BackupJob implements VmBackup.Reading {
 
   private void connect() throws IOException {
     for (String device : sizes.keySet()) {
-      NbdClient data = connections.open(name + device, List.of());
-      BackupExport.Changes changes = null;
-      if (plan.base() != null && plan.nodes().containsKey(device)) {
-        String export = name + "changes-" + device;
-        String context = bitmaps.exportChanges(plan, device, export);
-        changes = new BackupExport.Changes(connections.open(export, List.of(context)), context);
-      }
-      exports.put(device, new BackupExport(data, changes, watchdog));
+      boolean tracked = plan.base() != null && plan.nodes().containsKey(device);
+      String export = name + (tracked ? "changes-" : "") + device;
+      String changes = tracked ? bitmaps.exportChanges(plan, device, export) : null;
+      NbdClient client = connections.open(export, Stream.ofNullable(changes).toList());
+      exports.put(device, new BackupExport(client, changes, watchdog));
     }
   }
 
@@ -302,7 +299,7 @@ final class BackupJob implements VmBackup.Reading {
     watchdog.check();
     try {
       if (!caller.answer(this::isActive)) {
-        throw ended();
+        throw ended(domain);
       }
     } catch (VmException e) {
       // Only once the job has ended does libvirt's state show a crash.
@@ -337,7 +334,7 @@ final class BackupJob implements VmBackup.Reading {
     }
   }
 
-  private VmException ended() {
+  static VmException ended(Domain domain) {
     return new VmException(
         "the backup job of '%s' ended early: the VM was stopped or changed, or the job was aborted"
             .formatted(domain.name()),

@@ -32,7 +32,7 @@ public record DirtyBitmaps(SharedMonitor monitor) {
     return nodes;
   }
 
-  /// @param recording false for the target of [#export]
+  /// @param recording false for the target of [#copy]
   public void add(String node, String name, boolean recording) throws VmException {
     monitor.run(
         "block-dirty-bitmap-add",
@@ -50,23 +50,32 @@ public record DirtyBitmaps(SharedMonitor monitor) {
     monitor.run("block-dirty-bitmap-remove", "node", node, "name", name);
   }
 
-  /// Copies a bitmap, and offers the copy on QEMU's NBD server until that stops. QEMU exports no
-  /// bitmap that is recording.
-  public void export(String node, String bitmap, String copy, String export) throws VmException {
+  /// Copies a bitmap. QEMU exports no bitmap that is recording.
+  public void copy(String node, String bitmap, String copy) throws VmException {
     add(node, copy, false);
     monitor.run(
         "block-dirty-bitmap-merge", "node", node, "target", copy, "bitmaps", List.of(bitmap));
+  }
+
+  /// Replaces a node's NBD export, which must have no client, with one that also offers a bitmap of
+  /// its backing chain. The export and the bitmap have the same name.
+  public void replaceExport(String node, String name) throws VmException {
+    for (Answer export : monitor.run("query-block-exports").parts("return")) {
+      if (export.text("node-name").equals(node)) {
+        monitor.run("block-export-del", "id", export.text("id"));
+      }
+    }
     monitor.run(
         "block-export-add",
         "type",
         "nbd",
         "id",
-        export,
+        name,
         "node-name",
         node,
         "name",
-        export,
+        name,
         "bitmaps",
-        List.of(copy));
+        List.of(name));
   }
 }
