@@ -29,6 +29,8 @@ const stream = await result(api.GET("/events", { params: { query: { pool } }, pa
 if (stream === null) {
   throw new Error("the event stream has no body");
 }
+// Node.js cancels a body that has no reader when its response is garbage collected.
+const events = stream.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream());
 
 const disk = await result(
   api.POST("/pools/{pool}/disks", {
@@ -61,7 +63,6 @@ console.log(`deleting ${preview.snapshots.join(", ")} would free ${preview.freed
 const deleted = await result(api.POST("/snapshot-deletions", { body: selection }));
 console.log(`deleted it and freed ${deleted.freedBytes} bytes`);
 
-const events = stream.pipeThrough(new TextDecoderStream()).pipeThrough(new EventSourceParserStream());
 for await (const { event, data } of events) {
   if (event !== undefined) {
     throw new Error(`${event}: ${data}`);
