@@ -278,7 +278,7 @@ final class BackupJob implements VmBackup.Reading {
       boolean tracked = plan.base() != null && plan.nodes().containsKey(device);
       String export = name + (tracked ? "changes-" : "") + device;
       String changes = tracked ? bitmaps.exportChanges(plan, device, export) : null;
-      NbdClient client = connections.open(export, Stream.ofNullable(changes).toList());
+      NbdClient client = connections.open(export, changes == null ? List.of() : List.of(changes));
       exports.put(device, new BackupExport(client, changes, watchdog));
     }
   }
