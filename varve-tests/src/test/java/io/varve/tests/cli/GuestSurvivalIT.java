@@ -8,6 +8,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.testkit.Await;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -109,8 +110,16 @@ class GuestSurvivalIT {
     bed.startWithData("web", "web.raw", 4);
     bed.protect("web", "--no-bitmaps");
     long qemu = bed.qemuPid("web");
+    // The watchdog notices first, and takes the deleted scratch file for a lack of space.
+    Closeable crash =
+        DirectBed.atCall(
+            1,
+            () -> {
+              crash(qemu);
+              vms.awaitWatchdog("web");
+            });
 
-    assertThatThrownBy(() -> bed.backUp("web", "a", "read", () -> crash(qemu)))
+    assertThatThrownBy(() -> bed.backUp("web", "a", "read", crash))
         .hasMessageContaining("VM 'web' crashed while its disks were read");
     assertThat(vms.problems())
         .map(AttentionItem::toString)

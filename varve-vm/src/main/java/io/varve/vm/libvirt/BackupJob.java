@@ -296,12 +296,13 @@ final class BackupJob implements VmBackup.Reading {
   /// An export outlasts its aborted job for a moment, and then returns the guest's newer data.
   @Override
   public void verify() throws IOException {
-    watchdog.check();
     try {
+      // A crash deletes the scratch files, which the watchdog reports as a lack of space.
+      watchdog.check();
       if (!caller.answer(this::isActive)) {
         throw ended(domain);
       }
-    } catch (VmException e) {
+    } catch (IOException e) {
       // Only once the job has ended does libvirt's state show a crash.
       try {
         end();
