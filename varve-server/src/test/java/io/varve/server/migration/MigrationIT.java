@@ -250,7 +250,7 @@ class MigrationIT {
     assertThat(bed.owner("a")).isEqualTo("h2 OPEN");
     assertThat(bed.owner("a-data")).isEqualTo("h2 OPEN");
     assertThat(Internals.of(h1.varve()).migratingGuests().find("a")).isNull();
-    // A snapshot of such a VM has only the disks that are open, which a client ensures.
+    // Without a hypervisor, the snapshot includes only open disks. A client keeps this one open.
     connect(h2, "a-data");
     h2.varve().vms().snapshot("a", "after", VmSnapshotSpec.PLAIN);
     assertThat(stored("a@during", 0)).isEqualTo(2);
