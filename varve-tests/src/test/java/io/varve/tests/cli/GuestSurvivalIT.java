@@ -126,6 +126,22 @@ class GuestSurvivalIT {
         .anyMatch(text -> text.contains("crashed"));
   }
 
+  @Test
+  void aStopDuringADirectBackupIsNotTakenForALackOfSpace() throws IOException {
+    bed.startWithData("web", "web.raw", 4);
+    bed.protect("web", "--no-bitmaps");
+    Closeable stop =
+        DirectBed.atCall(
+            1,
+            () -> {
+              vms.virsh("destroy web");
+              vms.awaitWatchdog("web");
+            });
+
+    assertThatThrownBy(() -> bed.backUp("web", "a", "read", stop))
+        .hasMessageContaining("the VM was stopped");
+  }
+
   /// At `snapshot`, the mirrors have all of their data.
   @ParameterizedTest
   @ValueSource(strings = {"copy", "snapshot"})

@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.file.HangGuard;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.Freeze;
+import io.varve.engine.vm.ScratchLimitException;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
@@ -297,7 +298,6 @@ final class BackupJob implements VmBackup.Reading {
   @Override
   public void verify() throws IOException {
     try {
-      // A crash deletes the scratch files, which the watchdog reports as a lack of space.
       watchdog.check();
       if (!caller.answer(this::isActive)) {
         throw ended(domain);
@@ -306,6 +306,11 @@ final class BackupJob implements VmBackup.Reading {
       // Only once the job has ended does libvirt's state show a crash.
       try {
         end();
+        // libvirt deletes a stopped domain's scratch files, which the watchdog takes for a lack of
+        // space.
+        if (e instanceof ScratchLimitException && caller.answer(domain::state) == VmState.OFF) {
+          throw ended(domain);
+        }
       } catch (VmException cause) {
         cause.addSuppressed(e);
         throw cause;
