@@ -8,6 +8,8 @@
 @SuppressWarnings("module")
 open module io.varve.api {
   requires static transitive org.jspecify;
+  requires static io.soabase.recordbuilder.core;
+  requires static java.compiler;
   requires transitive com.fasterxml.jackson.annotation;
 
   exports io.varve.api to

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.backup;
 
+import io.varve.api.Buildable;
 import io.varve.api.Doc;
 import io.varve.api.Secret;
 import java.time.Instant;
@@ -9,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 @Doc(
     "Adds a repository, and creates it if the location is empty. If the name is already that of"
         + " this location, settings that are left out stay as they are.")
+@Buildable
 public record AddRepository(
     @Doc("Its name on this host.") String repository,
     @Doc("An absolute path on the server, or `s3:https://HOST/BUCKET[/PREFIX]`.") @Secret
@@ -46,108 +48,7 @@ public record AddRepository(
   }
 
   /// Starts a request without options.
-  public static Builder of(String repository, String location) {
-    return new Builder(repository, location);
-  }
-
-  /// Sets the fields of a request by their names.
-  public static final class Builder {
-    private final String repository;
-    private final String location;
-    private @Nullable String password;
-    private @Nullable String credentials;
-    private @Nullable String certificates;
-    private @Nullable String region;
-    private @Nullable String lock;
-    private @Nullable String rate;
-    private @Nullable Instant asOf;
-    private @Nullable Boolean present;
-    private boolean recreate;
-    private @Nullable String addressing;
-    private @Nullable Boolean autoPrune;
-    private @Nullable String verify;
-
-    private Builder(String repository, String location) {
-      this.repository = repository;
-      this.location = location;
-    }
-
-    public Builder password(@Nullable String value) {
-      password = value;
-      return this;
-    }
-
-    public Builder credentials(@Nullable String value) {
-      credentials = value;
-      return this;
-    }
-
-    public Builder certificates(@Nullable String value) {
-      certificates = value;
-      return this;
-    }
-
-    public Builder region(@Nullable String value) {
-      region = value;
-      return this;
-    }
-
-    public Builder lock(@Nullable String value) {
-      lock = value;
-      return this;
-    }
-
-    public Builder rate(@Nullable String value) {
-      rate = value;
-      return this;
-    }
-
-    public Builder asOf(@Nullable Instant value) {
-      asOf = value;
-      return this;
-    }
-
-    public Builder present(@Nullable Boolean value) {
-      present = value;
-      return this;
-    }
-
-    public Builder recreate(boolean value) {
-      recreate = value;
-      return this;
-    }
-
-    public Builder addressing(@Nullable String value) {
-      addressing = value;
-      return this;
-    }
-
-    public Builder autoPrune(@Nullable Boolean value) {
-      autoPrune = value;
-      return this;
-    }
-
-    public Builder verify(@Nullable String value) {
-      verify = value;
-      return this;
-    }
-
-    public AddRepository build() {
-      return new AddRepository(
-          repository,
-          location,
-          password,
-          credentials,
-          certificates,
-          region,
-          lock,
-          rate,
-          asOf,
-          present,
-          recreate,
-          addressing,
-          autoPrune,
-          verify);
-    }
+  public static AddRepositoryBuilder of(String repository, String location) {
+    return AddRepositoryBuilder.builder().repository(repository).location(location);
   }
 }

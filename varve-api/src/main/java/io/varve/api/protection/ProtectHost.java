@@ -3,6 +3,7 @@ package io.varve.api.protection;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.AdminOnly;
+import io.varve.api.Buildable;
 import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -10,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 @Doc(
     "Stores a rule that protects all present and future domains, without moving a disk. Settings"
         + " that are left out stay as they are.")
+@Buildable
 public record ProtectHost(
     @AdminOnly
         @Doc(
@@ -54,136 +56,7 @@ public record ProtectHost(
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Boolean freeMirrors) {
   /// Starts a request without options.
-  public static Builder of() {
-    return new Builder();
-  }
-
-  /// Sets the fields of a request by their names.
-  public static final class Builder {
-    private @Nullable String libvirt;
-    private List<String> except = List.of();
-    private @Nullable String keep;
-    private List<String> to = List.of();
-    private @Nullable String destKeep;
-    private @Nullable String testBoot;
-    private @Nullable String pattern;
-    private @Nullable String pool;
-    private @Nullable String at;
-    private @Nullable Boolean quiesce;
-    private @Nullable Boolean bitmaps;
-    private boolean plainMirror;
-    private @Nullable Boolean direct;
-    private @Nullable Boolean freeMirrors;
-    private boolean dryRun;
-    private List<String> unset = List.of();
-    private List<String> away = List.of();
-
-    private Builder() {}
-
-    public Builder libvirt(@Nullable String value) {
-      libvirt = value;
-      return this;
-    }
-
-    public Builder except(List<String> value) {
-      except = value;
-      return this;
-    }
-
-    public Builder keep(@Nullable String value) {
-      keep = value;
-      return this;
-    }
-
-    public Builder to(List<String> value) {
-      to = value;
-      return this;
-    }
-
-    public Builder destKeep(@Nullable String value) {
-      destKeep = value;
-      return this;
-    }
-
-    public Builder testBoot(@Nullable String value) {
-      testBoot = value;
-      return this;
-    }
-
-    public Builder pattern(@Nullable String value) {
-      pattern = value;
-      return this;
-    }
-
-    public Builder pool(@Nullable String value) {
-      pool = value;
-      return this;
-    }
-
-    public Builder at(@Nullable String value) {
-      at = value;
-      return this;
-    }
-
-    public Builder quiesce(@Nullable Boolean value) {
-      quiesce = value;
-      return this;
-    }
-
-    public Builder bitmaps(@Nullable Boolean value) {
-      bitmaps = value;
-      return this;
-    }
-
-    public Builder plainMirror(boolean value) {
-      plainMirror = value;
-      return this;
-    }
-
-    public Builder dryRun(boolean value) {
-      dryRun = value;
-      return this;
-    }
-
-    public Builder unset(List<String> value) {
-      unset = value;
-      return this;
-    }
-
-    public Builder away(List<String> value) {
-      away = value;
-      return this;
-    }
-
-    public Builder direct(@Nullable Boolean value) {
-      direct = value;
-      return this;
-    }
-
-    public Builder freeMirrors(@Nullable Boolean value) {
-      freeMirrors = value;
-      return this;
-    }
-
-    public ProtectHost build() {
-      return new ProtectHost(
-          libvirt,
-          except,
-          keep,
-          to,
-          destKeep,
-          testBoot,
-          pattern,
-          pool,
-          at,
-          quiesce,
-          bitmaps,
-          plainMirror,
-          dryRun,
-          unset,
-          away,
-          direct,
-          freeMirrors);
-    }
+  public static ProtectHostBuilder of() {
+    return ProtectHostBuilder.builder();
   }
 }

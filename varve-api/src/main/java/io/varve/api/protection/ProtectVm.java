@@ -2,11 +2,13 @@
 package io.varve.api.protection;
 
 import io.varve.api.AdminOnly;
+import io.varve.api.Buildable;
 import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Protects a VM. Settings that are left out stay as they are.")
+@Buildable
 public record ProtectVm(
     @AdminOnly @Doc("A registered VM, or a libvirt domain as `NAME` or `URI#NAME`.") String vm,
     @Doc("The retention, such as `7d` or `24h,7d,4w`; required the first time.")
@@ -64,180 +66,11 @@ public record ProtectVm(
                 + " mirrors have, so their data may be deleted.")
         @Nullable Boolean freeMirrors) {
   /// Starts a request that changes no setting.
-  public static Builder of(String vm) {
-    return new Builder(
-        new ProtectVm(
-            vm, null, List.of(), null, null, null, List.of(), false, null, null, false, null, null,
-            null, false, List.of(), List.of(), List.of(), null, null));
+  public static ProtectVmBuilder of(String vm) {
+    return ProtectVmBuilder.builder().vm(vm);
   }
 
-  public Builder toBuilder() {
-    return new Builder(this);
-  }
-
-  /// Sets the fields of a request by their names.
-  public static final class Builder {
-    private final String vm;
-    private @Nullable String keep;
-    private List<String> to;
-    private @Nullable String testBoot;
-    private @Nullable String pattern;
-    private @Nullable String pool;
-    private List<String> exclude;
-    private boolean dryRun;
-    private @Nullable String destKeep;
-    private @Nullable String takeIn;
-    private boolean leaveDisks;
-    private @Nullable String at;
-    private @Nullable Boolean quiesce;
-    private @Nullable Boolean bitmaps;
-    private boolean plainMirror;
-    private @Nullable Boolean direct;
-    private @Nullable Boolean freeMirrors;
-    private List<String> unset;
-    private List<String> forgetDisk;
-    private List<String> away;
-
-    private Builder(ProtectVm from) {
-      vm = from.vm;
-      keep = from.keep;
-      to = from.to;
-      testBoot = from.testBoot;
-      pattern = from.pattern;
-      pool = from.pool;
-      exclude = from.exclude;
-      dryRun = from.dryRun;
-      destKeep = from.destKeep;
-      takeIn = from.takeIn;
-      leaveDisks = from.leaveDisks;
-      at = from.at;
-      quiesce = from.quiesce;
-      bitmaps = from.bitmaps;
-      plainMirror = from.plainMirror;
-      unset = from.unset;
-      forgetDisk = from.forgetDisk;
-      away = from.away;
-      direct = from.direct;
-      freeMirrors = from.freeMirrors;
-    }
-
-    public Builder keep(@Nullable String value) {
-      keep = value;
-      return this;
-    }
-
-    public Builder to(List<String> value) {
-      to = value;
-      return this;
-    }
-
-    public Builder testBoot(@Nullable String value) {
-      testBoot = value;
-      return this;
-    }
-
-    public Builder pattern(@Nullable String value) {
-      pattern = value;
-      return this;
-    }
-
-    public Builder pool(@Nullable String value) {
-      pool = value;
-      return this;
-    }
-
-    public Builder exclude(List<String> value) {
-      exclude = value;
-      return this;
-    }
-
-    public Builder dryRun(boolean value) {
-      dryRun = value;
-      return this;
-    }
-
-    public Builder destKeep(@Nullable String value) {
-      destKeep = value;
-      return this;
-    }
-
-    public Builder takeIn(@Nullable String value) {
-      takeIn = value;
-      return this;
-    }
-
-    public Builder leaveDisks(boolean value) {
-      leaveDisks = value;
-      return this;
-    }
-
-    public Builder at(@Nullable String value) {
-      at = value;
-      return this;
-    }
-
-    public Builder quiesce(@Nullable Boolean value) {
-      quiesce = value;
-      return this;
-    }
-
-    public Builder bitmaps(@Nullable Boolean value) {
-      bitmaps = value;
-      return this;
-    }
-
-    public Builder plainMirror(boolean value) {
-      plainMirror = value;
-      return this;
-    }
-
-    public Builder unset(List<String> value) {
-      unset = value;
-      return this;
-    }
-
-    public Builder forgetDisk(List<String> value) {
-      forgetDisk = value;
-      return this;
-    }
-
-    public Builder away(List<String> value) {
-      away = value;
-      return this;
-    }
-
-    public Builder direct(@Nullable Boolean value) {
-      direct = value;
-      return this;
-    }
-
-    public Builder freeMirrors(@Nullable Boolean value) {
-      freeMirrors = value;
-      return this;
-    }
-
-    public ProtectVm build() {
-      return new ProtectVm(
-          vm,
-          keep,
-          to,
-          testBoot,
-          pattern,
-          pool,
-          exclude,
-          dryRun,
-          destKeep,
-          takeIn,
-          leaveDisks,
-          at,
-          quiesce,
-          bitmaps,
-          plainMirror,
-          unset,
-          forgetDisk,
-          away,
-          direct,
-          freeMirrors);
-    }
+  public ProtectVmBuilder toBuilder() {
+    return ProtectVmBuilder.builder(this);
   }
 }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.recovery;
 
+import io.varve.api.Buildable;
 import io.varve.api.Doc;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Rehearses the restore of a host with temporary VMs, on an isolated network.")
+@Buildable
 public record DrillHost(
     @Doc("A backup repository as `repo::NAME`, or a pool of replicas. It is only read.")
         String source,
@@ -27,71 +29,7 @@ public record DrillHost(
             "The memory of the guests that run together, such as `16G`; by default three quarters"
                 + " of what is available.")
         @Nullable String memory) {
-  public static Builder of(String source, String pool) {
-    return new Builder(source, pool);
-  }
-
-  /// Sets the fields of a request by their names.
-  public static final class Builder {
-    private final String source;
-    private final String pool;
-    private List<String> except = List.of();
-    private List<String> fromHost = List.of();
-    private @Nullable Instant before;
-    private @Nullable Instant asOf;
-    private @Nullable String libvirt;
-    private @Nullable String pattern;
-    private @Nullable String timeout;
-    private @Nullable String memory;
-
-    private Builder(String source, String pool) {
-      this.source = source;
-      this.pool = pool;
-    }
-
-    public Builder except(List<String> value) {
-      except = value;
-      return this;
-    }
-
-    public Builder fromHost(List<String> value) {
-      fromHost = value;
-      return this;
-    }
-
-    public Builder before(@Nullable Instant value) {
-      before = value;
-      return this;
-    }
-
-    public Builder asOf(@Nullable Instant value) {
-      asOf = value;
-      return this;
-    }
-
-    public Builder libvirt(@Nullable String value) {
-      libvirt = value;
-      return this;
-    }
-
-    public Builder pattern(@Nullable String value) {
-      pattern = value;
-      return this;
-    }
-
-    public Builder timeout(@Nullable String value) {
-      timeout = value;
-      return this;
-    }
-
-    public Builder memory(@Nullable String value) {
-      memory = value;
-      return this;
-    }
-
-    public DrillHost build() {
-      return new DrillHost(
-          source, pool, except, fromHost, before, asOf, libvirt, pattern, timeout, memory);
-    }
+  public static DrillHostBuilder of(String source, String pool) {
+    return DrillHostBuilder.builder().source(source).pool(pool);
   }
 }

@@ -2,12 +2,14 @@
 package io.varve.api.recovery;
 
 import io.varve.api.AdminOnly;
+import io.varve.api.Buildable;
 import io.varve.api.Doc;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Restores a VM from its replica, or continues an interrupted restore.")
+@Buildable
 public record RestoreVm(
     @Doc(
             "The replica: `POOL/VM`, `USER@HOST:POOL/VM` or `ssh://HOST:PORT/POOL/VM`. `VM#ID`"
@@ -51,169 +53,11 @@ public record RestoreVm(
                 + " network or a bridge of this host.")
         @Nullable List<String> network) {
   /// Starts a request for the latest snapshot of `source`.
-  public static Builder of(String source) {
-    return new Builder(
-        new RestoreVm(
-            source, null, null, null, null, false, false, false, false, false, false, null, false,
-            false, null, false, false, null));
+  public static RestoreVmBuilder of(String source) {
+    return RestoreVmBuilder.builder().source(source);
   }
 
-  public Builder toBuilder() {
-    return new Builder(this);
-  }
-
-  /// Sets the fields of a request by their names.
-  public static final class Builder {
-    private String source;
-    private @Nullable String snapshot;
-    private @Nullable String pool;
-    private @Nullable String as;
-    private @Nullable String libvirt;
-    private boolean live;
-    private boolean start;
-    private boolean disksOnly;
-    private boolean trustDefinition;
-    private boolean interactive;
-    private boolean dryRun;
-    private @Nullable List<String> exclude;
-    private boolean allowDamage;
-    private boolean failback;
-    private @Nullable Instant asOf;
-    private boolean replace;
-    private boolean toOriginal;
-    private @Nullable List<String> network;
-
-    private Builder(RestoreVm from) {
-      source = from.source;
-      snapshot = from.snapshot;
-      pool = from.pool;
-      as = from.as;
-      libvirt = from.libvirt;
-      live = from.live;
-      start = from.start;
-      disksOnly = from.disksOnly;
-      trustDefinition = from.trustDefinition;
-      interactive = from.interactive;
-      dryRun = from.dryRun;
-      exclude = from.exclude;
-      allowDamage = from.allowDamage;
-      failback = from.failback;
-      asOf = from.asOf;
-      replace = from.replace;
-      toOriginal = from.toOriginal;
-      network = from.network;
-    }
-
-    public Builder source(String value) {
-      source = value;
-      return this;
-    }
-
-    public Builder snapshot(@Nullable String value) {
-      snapshot = value;
-      return this;
-    }
-
-    public Builder pool(@Nullable String value) {
-      pool = value;
-      return this;
-    }
-
-    public Builder as(@Nullable String value) {
-      as = value;
-      return this;
-    }
-
-    public Builder libvirt(@Nullable String value) {
-      libvirt = value;
-      return this;
-    }
-
-    public Builder live(boolean value) {
-      live = value;
-      return this;
-    }
-
-    public Builder start(boolean value) {
-      start = value;
-      return this;
-    }
-
-    public Builder disksOnly(boolean value) {
-      disksOnly = value;
-      return this;
-    }
-
-    public Builder trustDefinition(boolean value) {
-      trustDefinition = value;
-      return this;
-    }
-
-    public Builder interactive(boolean value) {
-      interactive = value;
-      return this;
-    }
-
-    public Builder dryRun(boolean value) {
-      dryRun = value;
-      return this;
-    }
-
-    public Builder exclude(@Nullable List<String> value) {
-      exclude = value;
-      return this;
-    }
-
-    public Builder allowDamage(boolean value) {
-      allowDamage = value;
-      return this;
-    }
-
-    public Builder failback(boolean value) {
-      failback = value;
-      return this;
-    }
-
-    public Builder asOf(@Nullable Instant value) {
-      asOf = value;
-      return this;
-    }
-
-    public Builder replace(boolean value) {
-      replace = value;
-      return this;
-    }
-
-    public Builder toOriginal(boolean value) {
-      toOriginal = value;
-      return this;
-    }
-
-    public Builder network(@Nullable List<String> value) {
-      network = value;
-      return this;
-    }
-
-    public RestoreVm build() {
-      return new RestoreVm(
-          source,
-          snapshot,
-          pool,
-          as,
-          libvirt,
-          live,
-          start,
-          disksOnly,
-          trustDefinition,
-          interactive,
-          dryRun,
-          exclude,
-          allowDamage,
-          failback,
-          asOf,
-          replace,
-          toOriginal,
-          network);
-    }
+  public RestoreVmBuilder toBuilder() {
+    return RestoreVmBuilder.builder(this);
   }
 }

@@ -2,11 +2,13 @@
 package io.varve.api.vm;
 
 import io.varve.api.AdminOnly;
+import io.varve.api.Buildable;
 import io.varve.api.Doc;
 import io.varve.api.Secret;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Creates VMs from a snapshot of another VM.")
+@Buildable
 public record CloneVm(
     @Doc("The original; with `adopt`, also a libvirt domain as `NAME` or `URI#NAME`.") String vm,
     @Doc("The snapshot; without one, a snapshot is taken first.") @Nullable String snapshot,
@@ -40,131 +42,12 @@ public record CloneVm(
                 + " system has none.")
         boolean adopt) {
   /// For one fast clone that is an exact copy.
-  public static Builder of(String vm, @Nullable String snapshot, String name) {
-    return new Builder(vm, snapshot, name);
+  public static CloneVmBuilder of(String vm, @Nullable String snapshot, String name) {
+    return CloneVmBuilder.builder().vm(vm).snapshot(snapshot).name(name);
   }
 
   /// The same request for another original.
   public CloneVm withVm(String value) {
-    return new CloneVm(
-        value,
-        snapshot,
-        name,
-        full,
-        count,
-        userData,
-        sshKeys,
-        networkConfig,
-        firstAddress,
-        sysprep,
-        start,
-        instant,
-        targetPool,
-        continueSeries,
-        adopt);
-  }
-
-  /// Sets the fields by name.
-  public static final class Builder {
-    private final String vm;
-    private final @Nullable String snapshot;
-    private final String name;
-    private boolean full;
-    private @Nullable Integer count;
-    private @Nullable String userData;
-    private @Nullable String sshKeys;
-    private @Nullable String networkConfig;
-    private @Nullable String firstAddress;
-    private boolean sysprep;
-    private boolean start;
-    private boolean instant;
-    private @Nullable String targetPool;
-    private boolean continueSeries;
-    private boolean adopt;
-
-    private Builder(String vm, @Nullable String snapshot, String name) {
-      this.vm = vm;
-      this.snapshot = snapshot;
-      this.name = name;
-    }
-
-    public Builder full(boolean value) {
-      full = value;
-      return this;
-    }
-
-    public Builder count(@Nullable Integer value) {
-      count = value;
-      return this;
-    }
-
-    public Builder userData(@Nullable String value) {
-      userData = value;
-      return this;
-    }
-
-    public Builder sshKeys(@Nullable String value) {
-      sshKeys = value;
-      return this;
-    }
-
-    public Builder networkConfig(@Nullable String value) {
-      networkConfig = value;
-      return this;
-    }
-
-    public Builder firstAddress(@Nullable String value) {
-      firstAddress = value;
-      return this;
-    }
-
-    public Builder sysprep(boolean value) {
-      sysprep = value;
-      return this;
-    }
-
-    public Builder start(boolean value) {
-      start = value;
-      return this;
-    }
-
-    public Builder instant(boolean value) {
-      instant = value;
-      return this;
-    }
-
-    public Builder targetPool(@Nullable String value) {
-      targetPool = value;
-      return this;
-    }
-
-    public Builder continueSeries(boolean value) {
-      continueSeries = value;
-      return this;
-    }
-
-    public Builder adopt(boolean value) {
-      adopt = value;
-      return this;
-    }
-
-    public CloneVm build() {
-      return new CloneVm(
-          vm,
-          snapshot,
-          name,
-          full,
-          count,
-          userData,
-          sshKeys,
-          networkConfig,
-          firstAddress,
-          sysprep,
-          start,
-          instant,
-          targetPool,
-          continueSeries,
-          adopt);
-    }
+    return CloneVmBuilder.builder(this).vm(value).build();
   }
 }

@@ -2,12 +2,14 @@
 package io.varve.api.vm;
 
 import io.varve.api.AdminOnly;
+import io.varve.api.Buildable;
 import io.varve.api.Doc;
 import io.varve.api.Secret;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Clones several VMs from one snapshot.")
+@Buildable
 public record CloneVmGroup(
     @Doc("The VMs, which must be on one host.") List<String> vms,
     @Doc("The snapshot; without one, a group snapshot is taken first.") @Nullable String snapshot,
@@ -30,104 +32,8 @@ public record CloneVmGroup(
                 + " system has none.")
         boolean adopt) {
   /// Starts a request without options.
-  public static Builder of(List<String> vms, @Nullable String snapshot, List<String> names) {
-    return new Builder(vms, snapshot, names);
-  }
-
-  /// Sets the fields of a request by their names.
-  public static final class Builder {
-    private final List<String> vms;
-    private final @Nullable String snapshot;
-    private final List<String> names;
-    private boolean full;
-    private boolean instant;
-    private @Nullable String targetPool;
-    private @Nullable Integer count;
-    private boolean continueSeries;
-    private @Nullable String userData;
-    private @Nullable String sshKeys;
-    private @Nullable String networkConfig;
-    private boolean sysprep;
-    private boolean start;
-    private boolean adopt;
-
-    private Builder(List<String> vms, @Nullable String snapshot, List<String> names) {
-      this.vms = vms;
-      this.snapshot = snapshot;
-      this.names = names;
-    }
-
-    public Builder full(boolean value) {
-      full = value;
-      return this;
-    }
-
-    public Builder instant(boolean value) {
-      instant = value;
-      return this;
-    }
-
-    public Builder targetPool(@Nullable String value) {
-      targetPool = value;
-      return this;
-    }
-
-    public Builder count(@Nullable Integer value) {
-      count = value;
-      return this;
-    }
-
-    public Builder continueSeries(boolean value) {
-      continueSeries = value;
-      return this;
-    }
-
-    public Builder userData(@Nullable String value) {
-      userData = value;
-      return this;
-    }
-
-    public Builder sshKeys(@Nullable String value) {
-      sshKeys = value;
-      return this;
-    }
-
-    public Builder networkConfig(@Nullable String value) {
-      networkConfig = value;
-      return this;
-    }
-
-    public Builder sysprep(boolean value) {
-      sysprep = value;
-      return this;
-    }
-
-    public Builder start(boolean value) {
-      start = value;
-      return this;
-    }
-
-    public Builder adopt(boolean value) {
-      adopt = value;
-      return this;
-    }
-
-    public CloneVmGroup build() {
-      return new CloneVmGroup(
-          vms,
-          snapshot,
-          names,
-          full,
-          instant,
-          targetPool,
-          count,
-          continueSeries,
-          userData,
-          sshKeys,
-          networkConfig,
-          sysprep,
-          start,
-          adopt);
-    }
+  public static CloneVmGroupBuilder of(
+      List<String> vms, @Nullable String snapshot, List<String> names) {
+    return CloneVmGroupBuilder.builder().vms(vms).snapshot(snapshot).names(names);
   }
 }

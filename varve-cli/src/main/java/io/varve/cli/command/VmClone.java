@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.api.disk.DiskCopy;
 import io.varve.api.vm.CloneVm;
+import io.varve.api.vm.CloneVmBuilder;
 import io.varve.api.vm.CloneVmGroup;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
@@ -151,7 +152,7 @@ final class VmClone extends Action {
     VmSnapshots.Point point = source.contains("@") ? VmSnapshots.Point.of(source, null) : null;
     VmListArgument list = VmListArgument.of(session, point == null ? source : point.vm(), true);
     list.refuse(firstAddress != null, "--first-address");
-    CloneVm.Builder request =
+    CloneVmBuilder request =
         CloneVm.of(list.single(), point == null ? null : point.snapshot(), name)
             .full(full)
             .instant(instant)

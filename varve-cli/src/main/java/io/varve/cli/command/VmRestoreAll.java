@@ -6,6 +6,7 @@ import io.varve.api.recovery.HostRestoreState;
 import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredDisk;
 import io.varve.api.recovery.RestoredHost;
@@ -73,7 +74,7 @@ final class VmRestoreAll {
   }
 
   /// Adds these options to a request.
-  RestoreHost complete(Session session, RestoreHost.Builder request) {
+  RestoreHost complete(Session session, RestoreHostBuilder request) {
     return request
         .except(except)
         .fromHost(fromHost)

@@ -10,7 +10,9 @@ import static io.varve.ops.policy.Setting.TO;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.protection.ProtectHost;
+import io.varve.api.protection.ProtectHostBuilder;
 import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectVmBuilder;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
 import io.varve.api.recovery.RestoreHost;
@@ -192,7 +194,7 @@ public final class SettingsRestore {
       policy =
           policy.agrees(now, TO) || !now.isDefault(setting) ? policy.from(now, setting) : policy;
     }
-    ProtectHost.Builder place = ProtectHost.of().libvirt(request.libvirt());
+    ProtectHostBuilder place = ProtectHost.of().libvirt(request.libvirt());
     if (present == null) {
       place.except(former.except()).pool(request.pool());
     }
@@ -276,7 +278,7 @@ public final class SettingsRestore {
     return text;
   }
 
-  private PolicyChange change(ProtectVm.Builder request, Policy given) throws IOException {
+  private PolicyChange change(ProtectVmBuilder request, Policy given) throws IOException {
     ProtectVm built = request.build();
     return new PolicyChange(context, built, resolver.of(built.vm(), true), given, true);
   }

@@ -3,6 +3,7 @@ package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
 import io.varve.api.recovery.RestoreVm;
+import io.varve.api.recovery.RestoreVmBuilder;
 import io.varve.api.recovery.RestoredDisk;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.api.vm.RevertVm;
@@ -68,7 +69,7 @@ final class OriginalRevert {
   }
 
   private RestoredVm restore(boolean dryRun) throws IOException {
-    RestoreVm.Builder restore = RestoreVm.of(pool + "/" + vm.name()).snapshot(request.snapshot());
+    RestoreVmBuilder restore = RestoreVm.of(pool + "/" + vm.name()).snapshot(request.snapshot());
     if (copy != null) {
       Destination from = copy.from();
       restore

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.backup.AddRepository;
+import io.varve.api.backup.AddRepositoryBuilder;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.DeleteBackup;
 import io.varve.api.backup.RepositoryVerification;
@@ -281,7 +282,7 @@ class ReadBackTest {
 
   @Test
   void itCanBeTurnedOffAndItsLagIsAdvice() throws IOException {
-    AddRepository.Builder change = AddRepository.of(BackupBed.REPO, directory.toString());
+    AddRepositoryBuilder change = AddRepository.of(BackupBed.REPO, directory.toString());
     damageChunk(1);
     bed.offset = Duration.ofDays(40);
     assertThat(bed.status().attention()).anyMatch(item -> item.code() == FindingCode.SCRUB_OVERDUE);

@@ -13,6 +13,7 @@ import io.varve.api.hook.HookEvent;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.protection.PolicySetting;
 import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectVmBuilder;
 import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.api.schedule.RunUpkeep;
@@ -337,7 +338,7 @@ class AwayTest {
   void onlyTheNamedDestinationMayBeAway() throws IOException {
     add("a", "usb");
     bed.add("fixed", folder.resolve("fixed"), false);
-    ProtectVm.Builder request = ProtectVm.of("shop").keep("2d").to(List.of("usb", "fixed"));
+    ProtectVmBuilder request = ProtectVm.of("shop").keep("2d").to(List.of("usb", "fixed"));
     for (String invalid : List.of("other=3d", "12m", "soon")) {
       assertThat(OpsBed.refusal(() -> bed.protect(request.away(List.of(invalid)))))
           .isEqualTo("usage");

@@ -13,6 +13,7 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreVm;
+import io.varve.api.recovery.RestoreVmBuilder;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.system.AttentionItem;
 import io.varve.testkit.MemoryFolder;
@@ -74,7 +75,7 @@ final class DisklessVmTest {
         .size();
   }
 
-  private static RestoreVm.Builder single(Host on) {
+  private static RestoreVmBuilder single(Host on) {
     return RestoreVm.of(USB + "/pxe").pool("main").libvirt(on.libvirt.uri());
   }
 

@@ -8,7 +8,7 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.hook.HookEvent;
 import io.varve.api.hook.HookOperations;
 import io.varve.api.hook.SetHook;
-import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectVmBuilder;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.Status;
@@ -120,7 +120,7 @@ final class DriveBed implements AutoCloseable {
     }
   }
 
-  void protect(ProtectVm.Builder request) {
+  void protect(ProtectVmBuilder request) {
     ProtectionReport report = host.call(ProtectionOperations.PROTECT, request.build());
     assertThat(report.ok()).as("%s", report).isTrue();
   }

@@ -7,7 +7,7 @@ import static io.varve.ops.life.LossBed.VMS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.recovery.HostRestoreStep;
-import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.vm.VmOperations;
 import io.varve.engine.DiskAddress;
@@ -155,7 +155,7 @@ final class HostLossesTest {
     bed.reinstall();
     SimulatedDomain left = bed.host.libvirt.define("app", app.uuid);
     left.files.putAll(app.files);
-    RestoreHost.Builder request = bed.request(REPOSITORY).except(List.of("files", "template"));
+    RestoreHostBuilder request = bed.request(REPOSITORY).except(List.of("files", "template"));
 
     assertThat(codes(bed.attempt(request))).containsExactly("vm-refused");
     assertThat(bed.restore(request.replace(true))).containsExactly("app");
@@ -190,7 +190,7 @@ final class HostLossesTest {
         .containsExactly("vm-exists", "vm-exists");
     assertThat(bed.states()).isEqualTo(bad);
 
-    RestoreHost.Builder request = bed.request(REPOSITORY).before(before).replace(true);
+    RestoreHostBuilder request = bed.request(REPOSITORY).before(before).replace(true);
     assertThat(bed.restore(request)).containsExactly("app", "files");
     assertThat(bed.states()).isEqualTo(good);
 

@@ -12,6 +12,7 @@ import io.varve.api.backup.CreateBackups;
 import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreRequest;
 import io.varve.api.recovery.RestoreVm;
@@ -66,7 +67,7 @@ final class HostRestoreHazardsTest {
     Files.delete(bed.domain(vm).files.get("vda"));
     interrupt(bed.request(REPOSITORY), vm.equals("app") ? "define" : "guarded");
 
-    RestoreHost.Builder request = bed.request(REPOSITORY).before(before).replace(true);
+    RestoreHostBuilder request = bed.request(REPOSITORY).before(before).replace(true);
     assertThat(LossBed.names(bed.attempt(request), FAILED)).containsExactly(vm);
 
     bed.host.call(RestoreOperations.RESUME, new RestoreRequest(vm, null));
@@ -74,7 +75,7 @@ final class HostRestoreHazardsTest {
     assertThat(bed.domain(vm).read()).isEqualTo(saved);
   }
 
-  private void interrupt(RestoreHost.Builder request, String last) {
+  private void interrupt(RestoreHostBuilder request, String last) {
     bed.host.steps =
         (operation, step) -> {
           if (operation.equals("restore") && step.equals(last)) {
@@ -89,7 +90,7 @@ final class HostRestoreHazardsTest {
   @Test
   void aGuestThatIsDamagedAgainIsReturnedAgain() throws IOException {
     Map<String, GuestState> good = bed.states();
-    RestoreHost.Builder request = bed.request(REPOSITORY).before(bed.night()).replace(true);
+    RestoreHostBuilder request = bed.request(REPOSITORY).before(bed.night()).replace(true);
     bed.write(66);
     bed.restore(request);
     bed.write(67);
@@ -105,7 +106,7 @@ final class HostRestoreHazardsTest {
     Instant before = bed.night();
     bed.write(66);
     bed.reinstall();
-    RestoreHost.Builder request = bed.request(REPOSITORY).before(before).replace(true);
+    RestoreHostBuilder request = bed.request(REPOSITORY).before(before).replace(true);
     bed.restore(request);
     bed.write(3);
     Map<String, GuestState> used = bed.states();
@@ -143,7 +144,7 @@ final class HostRestoreHazardsTest {
     LossBed.delete(bed.pool);
     Files.move(aside, bed.pool);
     bed.host.varve.pools().create(PoolSpec.virtual("other", root.resolve("other")));
-    RestoreHost.Builder request =
+    RestoreHostBuilder request =
         RestoreHost.of(REPOSITORY, "other")
             .libvirt(bed.host.libvirt.uri())
             .except(List.of("files"));
@@ -175,7 +176,7 @@ final class HostRestoreHazardsTest {
     bed.host.varve.pools().create(PoolSpec.virtual("other", root.resolve("other")));
     LossBed.delete(bed.pool);
     Files.createDirectory(bed.pool);
-    RestoreHost.Builder request =
+    RestoreHostBuilder request =
         RestoreHost.of(REPOSITORY, pool).libvirt(bed.host.libvirt.uri()).replace(true);
     String fix = "touch " + bed.pool.resolve(".keep");
 

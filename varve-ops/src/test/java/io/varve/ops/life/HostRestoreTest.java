@@ -25,6 +25,7 @@ import io.varve.api.recovery.HostRestoreState;
 import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.schedule.RunUpkeep;
@@ -77,11 +78,11 @@ final class HostRestoreTest {
     return guest;
   }
 
-  private static RestoreHost.Builder to(Host host) {
+  private static RestoreHostBuilder to(Host host) {
     return RestoreHost.of(Site.VAULT, "main").libvirt(host.libvirt.uri());
   }
 
-  private RestoredHost restore(RestoreHost.Builder request) {
+  private RestoredHost restore(RestoreHostBuilder request) {
     return site.kvm1.withHiddenPool(
         () -> site.kvm2.call(RestoreOperations.RESTORE_HOST, request.build()));
   }

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.api.ApiException;
 import io.varve.api.Observer;
 import io.varve.api.recovery.HostRestoreVm;
-import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.engine.StepHook;
@@ -50,7 +50,7 @@ final class InterruptedHostRestoreTest {
   }
 
   /// A step counts once for each VM that is complete, so that each VM meets all of them.
-  private void restoreDespiteKills(RestoreHost.Builder request, String expectedStep) {
+  private void restoreDespiteKills(RestoreHostBuilder request, String expectedStep) {
     Set<String> seen = ConcurrentHashMap.newKeySet();
     Set<String> complete = ConcurrentHashMap.newKeySet();
     AtomicBoolean killed = new AtomicBoolean();

@@ -15,6 +15,7 @@ import io.varve.api.protection.ShowPolicy;
 import io.varve.api.recovery.HostRestoreState;
 import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.schedule.RunUpkeep;
@@ -195,18 +196,18 @@ final class LossBed implements AutoCloseable {
     return Instant.ofEpochMilli(millis.addAndGet(60_000));
   }
 
-  RestoreHost.Builder request(String source) {
+  RestoreHostBuilder request(String source) {
     return RestoreHost.of(source, "main").libvirt(host.libvirt.uri());
   }
 
-  RestoredHost attempt(RestoreHost.Builder request) {
+  RestoredHost attempt(RestoreHostBuilder request) {
     return host.call(RestoreOperations.RESTORE_HOST, request.build());
   }
 
   /// Checks that the dry run succeeds too, and plans the VMs that are then restored.
   ///
   /// @return their names
-  List<String> restore(RestoreHost.Builder request) {
+  List<String> restore(RestoreHostBuilder request) {
     RestoredHost plan = attempt(request.build().toBuilder().dryRun(true));
     assertThat(plan.ok()).as("%s", plan).isTrue();
     RestoredHost result = attempt(request);

@@ -12,6 +12,7 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
 import io.varve.api.recovery.AcceptRestore;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.system.AttentionItem;
@@ -62,11 +63,11 @@ final class RestoreDifferencesTest {
     site.close();
   }
 
-  private RestoreHost.Builder all() {
+  private RestoreHostBuilder all() {
     return RestoreHost.of(Site.VAULT, "main").libvirt(host.libvirt.uri());
   }
 
-  private RestoredHost restore(RestoreHost.Builder request) {
+  private RestoredHost restore(RestoreHostBuilder request) {
     return site.kvm1.withHiddenPool(
         () -> host.call(RestoreOperations.RESTORE_HOST, request.build()));
   }

@@ -7,6 +7,7 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.ListBackups;
 import io.varve.api.backup.StoredBackup;
 import io.varve.api.protection.ProtectHost;
+import io.varve.api.protection.ProtectHostBuilder;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionReport;
@@ -119,7 +120,7 @@ final class RetentionGateTest {
     DriveBed.call(host, ProtectionOperations.UNPROTECT, Map.of("vm", "web"));
   }
 
-  private ProtectionReport rule(ProtectHost.Builder settings) {
+  private ProtectionReport rule(ProtectHostBuilder settings) {
     ProtectHost request = settings.libvirt(host.libvirt.uri()).pool("main").build();
     ProtectionReport report =
         host.call(ProtectionOperations.PROTECT_HOST, request).vms().getFirst();

@@ -11,6 +11,7 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreHostBuilder;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.vm.VmOperations;
@@ -91,7 +92,7 @@ final class StateSelectionTest {
     return now;
   }
 
-  private RestoreHost.Builder request(@Nullable Instant before) {
+  private RestoreHostBuilder request(@Nullable Instant before) {
     return RestoreHost.of(source, "main").libvirt(next.libvirt.uri()).before(before);
   }
 
@@ -99,7 +100,7 @@ final class StateSelectionTest {
     return restore(request(before).dryRun(true));
   }
 
-  private RestoredHost restore(RestoreHost.Builder request) {
+  private RestoredHost restore(RestoreHostBuilder request) {
     return bed.host.withHiddenPool(
         () -> next.call(RestoreOperations.RESTORE_HOST, request.build()));
   }

@@ -7,6 +7,7 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.ListBackups;
 import io.varve.api.backup.StoredBackup;
 import io.varve.api.protection.ProtectHost;
+import io.varve.api.protection.ProtectHostBuilder;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.RestoreOperations;
@@ -79,7 +80,7 @@ final class UnintendedExpiryTest {
   void theCommandThatARestoreSuggestsKeepsTheLongerRetention() throws IOException {
     history("30d", 3);
     DriveBed.call(bed.host, ProtectionOperations.UNPROTECT, Map.of("vm", "web"));
-    ProtectHost.Builder rule = ProtectHost.of().keep("1d").destKeep("2d").to(List.of(REPO));
+    ProtectHostBuilder rule = ProtectHost.of().keep("1d").destKeep("2d").to(List.of(REPO));
     bed.host.call(
         ProtectionOperations.PROTECT_HOST,
         rule.libvirt(bed.host.libvirt.uri()).pool("main").build());
