@@ -68,7 +68,6 @@ public final class CommandTree {
     commands.put("audit", AuditAction::new);
     commands.put("metrics", MetricsAction::new);
     commands.put("demo", DemoAction::new);
-    commands.put("bench", BenchAction::new);
     commands.put("version", VersionAction::new);
     commands.put("completion", CompletionAction::new);
     commands.put("help", HelpAction::new);

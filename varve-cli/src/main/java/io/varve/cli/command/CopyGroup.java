@@ -33,28 +33,13 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `varve copy`: replication.
+/// `varve copy serve`, the name of `replica serve` in restricted ssh keys.
 @Command(
     name = "copy",
-    aliases = "copies",
-    description = {
-      "Replicates disks to other pools and hosts.",
-      "A sender can add snapshots to its replicas, but cannot delete or overwrite one.",
-      "The receiver has its own retention.",
-    },
-    subcommands = {
-      CopyGroup.Send.class,
-      CopyGroup.Receive.class,
-      CopyGroup.Serve.class,
-      CopyGroup.ListAll.class,
-      CopyVerify.class,
-      CopyGroup.Forget.class,
-    },
-    footerHeading = "%nExamples:%n",
-    footer = {
-      "  varve replica send shop usb",
-      "  varve replica list",
-    })
+    description = "Serves replicas to a restricted ssh key. 'varve replica' manages them.",
+    subcommands = CopyGroup.Serve.class,
+    footerHeading = "%nExample:%n",
+    footer = "  varve copy serve main")
 final class CopyGroup {
   private static final String SOURCE =
       "a disk, pool or VM; prefix an ambiguous name with disk:, pool: or vm:";

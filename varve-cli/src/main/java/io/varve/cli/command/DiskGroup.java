@@ -44,7 +44,6 @@ import picocli.CommandLine.Parameters;
       DiskTransfer.Export.class,
       AdoptAction.class,
       ApplyAction.class,
-      CopyGroup.Send.class,
       CopyGroup.Receive.class,
       DiskGroup.ListAll.class,
       DiskGroup.Show.class,

@@ -25,9 +25,8 @@ final class Help {
   /// The number of examples that precede the options in help that has [sections][HelpSection].
   private static final int FIRST_EXAMPLES = 3;
 
-  /// Commands that work and have help, but are not listed.
-  private static final List<String> EARLIER_SPELLINGS =
-      List.of("varve copy", "varve disk send", "varve disk receive");
+  /// The spellings in restricted ssh keys. The lists show these commands under `varve replica`.
+  private static final List<String> FOR_SSH_KEYS = List.of("varve copy", "varve disk receive");
 
   /// The examples of the top-level help are on its first screen.
   private static final List<String> ROOT_SECTIONS =
@@ -74,7 +73,7 @@ final class Help {
   private Help() {}
 
   static boolean isListed(CommandSpec spec) {
-    return !spec.usageMessage().hidden() && !EARLIER_SPELLINGS.contains(spec.qualifiedName());
+    return !FOR_SSH_KEYS.contains(spec.qualifiedName());
   }
 
   /// Applies the layout to a command and its subcommands.

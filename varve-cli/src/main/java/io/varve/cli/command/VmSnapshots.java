@@ -366,7 +366,7 @@ final class VmSnapshots {
               .trustDefinition(trust)
               .fetchFrom(fetchFrom)
               .toOriginal(toOriginal)
-              .exclude(exclude.isEmpty() ? null : exclude)
+              .exclude(exclude)
               .allowDamage(allowDamage)
               .build();
       if (dryRun) {

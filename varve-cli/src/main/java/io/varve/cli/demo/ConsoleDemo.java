@@ -142,7 +142,7 @@ final class ConsoleDemo implements Closeable {
       write("main/db-data", 4);
       varve("upkeep");
       if (day == 2) {
-        varve("disk send db-data backup");
+        varve("replica send db-data backup");
       }
     }
     write("shop", 4);
@@ -150,7 +150,7 @@ final class ConsoleDemo implements Closeable {
     write("shop", 2);
     snapshot("shop", "new-theme", "Before the new storefront");
     varve("snapshot delete shop@test-import");
-    varve("disk send " + kind + ":shop backup --follow");
+    varve("replica send " + kind + ":shop backup --follow");
   }
 
   private void daysAgo(double days) {

@@ -182,13 +182,14 @@ class CommandTreeTest {
   }
 
   @Test
-  void helpIsGroupedByTaskAndOmitsEarlierSpellings() {
+  void helpIsGroupedByTaskAndOmitsTheSpellingsOfSshKeys() {
     assertThat(run("--help")).isZero();
     assertThat(out())
         .containsSubsequence("\nVMs:\n  status ", "\nProtection:\n", "\n  replica ", "\nOther:\n")
         .doesNotContain("\n  copy");
     assertThat(run("replica", "list", "--help")).isZero();
-    assertThat(run("copy", "list", "--help")).isZero();
+    assertThat(run("copy", "serve", "--help")).isZero();
+    assertThat(run("disk", "receive", "--help")).isZero();
   }
 
   @Test

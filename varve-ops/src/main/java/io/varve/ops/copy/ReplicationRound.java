@@ -28,7 +28,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Opens a connection for each destination of a run, and records failures for `copy list`.
+/// Opens a connection for each destination of a run, and records failures for `replica list`.
 final class ReplicationRound {
   private final OperationContext context;
   private final Replicas copies;
@@ -225,7 +225,7 @@ final class ReplicationRound {
     try {
       copies.failed(DiskAddress.parseDisk(disk), place.toString(), why.reason(), why.code());
     } catch (VarveException e) {
-      // The failure itself has been reported; only `copy list` will not show it.
+      // The failure itself has been reported; only `replica list` will not show it.
       why.addSuppressed(e);
     }
   }

@@ -32,7 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The command that `copy verify` prints repairs what it has found.
+/// The command that `replica verify` prints repairs what it has found.
 class ReplicaRepairTest {
   private static final String DATA = "\7".repeat(512);
 

@@ -513,7 +513,7 @@ final class VmLife {
         .forEach(each -> each.damage = clean ? Damage.NONE : Damage.KNOWN);
   }
 
-  /// Runs the commands that `copy verify` prints.
+  /// Runs the commands that `replica verify` prints.
   private void repair(ProtectedVm vm) {
     Guest guest = vm.source;
     if (guest == null || guest.host == lost) {

@@ -77,7 +77,7 @@ class ExternalClientsIT extends ApiTest {
             "disk write a 0 --pattern 1 --length 4K",
             "schedule set p/a --keep 24h --stop-at 100%",
             "upkeep",
-            "disk send a usb",
+            "replica send a usb",
             "attach p/a")) {
       bed.local.ok(line.split(" "));
     }

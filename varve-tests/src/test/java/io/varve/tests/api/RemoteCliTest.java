@@ -86,8 +86,8 @@ class RemoteCliTest extends ApiTest {
       schedule set p/shop --keep 24h --stop-at 100%%
       schedule list
       upkeep --dry-run
-      disk send thick usb
-      copy list
+      replica send thick usb
+      replica list
       job list --all
       vm add gone --qmp %s/gone.qmp
       vm list

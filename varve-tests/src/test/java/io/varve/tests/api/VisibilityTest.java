@@ -58,8 +58,8 @@ class VisibilityTest extends ApiTest {
     bed.pool("quartz", "zebra");
     bed.local.ok("snapshot", "create", "p/a@s");
     bed.local.ok("snapshot", "create", "zebra@s");
-    bed.local.ok("disk", "send", "p/a", "quartz", "--follow", "--no-snapshot");
-    bed.local.ok("disk", "send", "quartz/zebra", "p/b", "--follow");
+    bed.local.ok("replica", "send", "p/a", "quartz", "--follow", "--no-snapshot");
+    bed.local.ok("replica", "send", "quartz/zebra", "p/b", "--follow");
     bed.socket().post("/pools/p/disks/a/copies", Map.of("to", "quartz/zebra")).expect(409);
     Http limited = bed.keptAlive(bed.token("limited", "operator", "--pool", "p"));
     inspectAll(limited, "a");

@@ -74,16 +74,16 @@ class CopySshIT {
       here.ok(noise(MIB), "disk", "write", "shop", "0");
       here.ok("snapshot", "create", "shop@one");
       here.ok("disk", "write", "shop", "2M", "--pattern", "7", "--length", "1M");
-      assertThat(here.ok("disk", "send", "shop", ssh.place("backup")).out())
+      assertThat(here.ok("replica", "send", "shop", ssh.place("backup")).out())
           .contains("sent 2 snapshots");
       assertSame(here);
       here.ok("disk", "write", "shop", "0", "--pattern", "8", "--length", "64K");
-      here.ok("disk", "send", "shop", ssh.place("backup"), "--follow");
+      here.ok("replica", "send", "shop", ssh.place("backup"), "--follow");
       assertSame(here);
-      assertThat(here.ok("disk", "send", "shop", ssh.place("backup")).out())
+      assertThat(here.ok("replica", "send", "shop", ssh.place("backup")).out())
           .contains("nothing has changed");
       // Whatever is asked for, the key runs its one command, which takes no other pool's name.
-      here.ok("disk", "send", "shop", ssh.place("elsewhere"));
+      here.ok("replica", "send", "shop", ssh.place("elsewhere"));
       assertThat(there.ok("pool", "list", "-H").out().lines()).hasSize(1);
     }
     // The other side is away.
@@ -91,7 +91,7 @@ class CopySshIT {
     Cli.Result upkeep = here().run("upkeep");
     assertThat(upkeep.code()).isEqualTo(1);
     assertThat(upkeep.out()).contains("! main/shop: not replicated to ssh://127.0.0.1");
-    assertThat(here().ok("copy", "list").out()).contains("LAST SENT", "Connection refused");
+    assertThat(here().ok("replica", "list").out()).contains("LAST SENT", "Connection refused");
   }
 
   private Cli here() {
@@ -105,11 +105,11 @@ class CopySshIT {
     try (SshDaemon ssh = SshDaemon.start(folder.resolve("ssh"), "bash " + script)) {
       Cli here = here(ssh);
       here.ok(noise(12 * MIB), "disk", "write", "shop", "0");
-      Cli.Result cut = here.run("disk", "send", "shop", ssh.place("backup"));
+      Cli.Result cut = here.run("replica", "send", "shop", ssh.place("backup"));
       assertThat(cut.code()).isEqualTo(1);
       assertThat(cut.err()).contains("broke", "resumes where it stopped");
       receiver("");
-      assertThat(here.ok("disk", "send", "shop", ssh.place("backup")).out())
+      assertThat(here.ok("replica", "send", "shop", ssh.place("backup")).out())
           .contains("resumed after");
       assertSame(here);
     }

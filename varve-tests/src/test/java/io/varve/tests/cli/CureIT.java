@@ -134,7 +134,7 @@ class CureIT {
     Path san = Files.createDirectories(root.resolve("san"));
     varve.ok("pool", "create", "san", san.toString(), "--kind", "external");
     varve.ok("disk", "create", "main/d", "1M");
-    assertThat(varve.refused(1, "disk", "send", "main/d", "san").err())
+    assertThat(varve.refused(1, "replica", "send", "main/d", "san").err())
         .contains("cannot receive replicas", "varve pool create backup DIR\n");
   }
 

@@ -143,10 +143,10 @@ class DisasterRecoveryIT implements GuideIT.Host {
     libvirt.console(SHOP).awaitProgress();
     ok("", "varve vm snapshot shop@abandoned");
     libvirt.virsh("destroy", SHOP).ok();
-    varve("").ok("disk", "send", "vm:shop", "varve@nas:vault", "--no-snapshot");
+    varve("").ok("replica", "send", "vm:shop", "varve@nas:vault", "--no-snapshot");
     ok("", "varve vm revert shop@tuesday --yes");
     varve("").ok("disk", "rename", "shop-vdb", "shop-log");
-    varve("").ok("disk", "send", "vm:shop", "varve@nas:vault");
+    varve("").ok("replica", "send", "vm:shop", "varve@nas:vault");
     lastReplicated = numbers("", "@tuesday");
     assertThat(lastReplicated).isPositive().isLessThan(numbers("", "@abandoned"));
   }

@@ -157,7 +157,7 @@ class DynamicOwnershipIT {
     Path vault = Files.createDirectory(folder.resolve("vault"));
     Files.setAttribute(vault, "unix:uid", BACKUP);
     varve.ok("pool", "create", "vault", vault.toString());
-    varve.ok("disk", "send", "vm:b", "vault");
+    varve.ok("replica", "send", "vm:b", "vault");
     varve.ok("vm", "verify", "vault/b", "--pattern", "Booting from Hard", "--libvirt", uri());
     assertPrivate("vault");
     for (Path layer : layers("vault")) {

@@ -76,7 +76,6 @@ class ExamplesIT {
               "repo add usb-a /srv/usb-a --password-file backup.password;"
                   + "repo add usb-b /srv/usb-b --password-file backup.password; vm"),
           Map.entry("varve replica", "pool create usb /srv/usb"),
-          Map.entry("varve disk send", "pool create usb /srv/usb"),
           Map.entry("varve repo remove", REPO),
           Map.entry("varve runs", REPO + "; backup create shop offsite"),
           Map.entry(
@@ -84,7 +83,6 @@ class ExamplesIT {
           Map.entry("varve token revoke", "token create ci --role viewer"),
           Map.entry("varve attach", "serve"),
           Map.entry("varve detach", "serve; attach shop"),
-          Map.entry("varve copy", "pool create usb /srv/usb"),
           Map.entry("varve job", "snapshot delete shop@monday --background"));
 
   @TempDir Path folder;

@@ -45,7 +45,7 @@ class FailbackIT implements GuideIT.Host {
       }
       first.define("shop", "<devices>" + newDisk("shop", "vda") + "</devices>");
       write(first, "main/shop", 1);
-      first.cli.ok("disk", "send", "vm:shop", "vault", "--follow");
+      first.cli.ok("replica", "send", "vm:shop", "vault", "--follow");
       repairTheDefinition();
       second.cli.ok("pool", "rescan", first.folder + "/vault");
 
@@ -68,17 +68,17 @@ class FailbackIT implements GuideIT.Host {
     }
     assertThat(first.cli.run("vm", "restore", "vault/shop", "--pool", "main", "--failback").err())
         .contains("does not match its checksum");
-    assertThat(first.cli.run("copy", "verify", "vm:shop").out())
+    assertThat(first.cli.run("replica", "verify", "vm:shop").out())
         .contains("varve scrub vault --repair --from main");
     first.cli.ok("scrub", "vault", "--repair", "--from", "main");
-    first.cli.ok("copy", "verify", "vm:shop");
+    first.cli.ok("replica", "verify", "vm:shop");
   }
 
   private void failBackWithANewDisk() throws IOException {
     first.store(first.stored("shop").replace("</devices>", newDisk("logs", "vdb") + "</devices>"));
     write(first, "main/logs", 4);
-    first.cli.ok("disk", "send", "vm:shop", "vault");
-    assertThat(second.cli.run("disk", "send", "vm:shop", "vault").err()).contains("kvm1");
+    first.cli.ok("replica", "send", "vm:shop", "vault");
+    assertThat(second.cli.run("replica", "send", "vm:shop", "vault").err()).contains("kvm1");
 
     second.start("shop");
     assertThat(second.cli.run("vm", "restore", "vault/shop", "--pool", "main", "--failback").err())
@@ -87,7 +87,7 @@ class FailbackIT implements GuideIT.Host {
     second.cli.ok("vm", "restore", "vault/shop", "--pool", "main", "--failback", "--start");
 
     assertThat(second.stored("shop")).contains(second.file("main/logs").toString());
-    second.cli.ok("disk", "send", "vm:shop", "vault");
+    second.cli.ok("replica", "send", "vm:shop", "vault");
     assertThat(read(second, "vault/logs")).isEqualTo(4);
     assertThat(first.cli.run("upkeep").code()).isEqualTo(1);
   }

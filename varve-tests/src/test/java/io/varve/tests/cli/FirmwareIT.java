@@ -119,7 +119,7 @@ class FirmwareIT {
     Path tpm = daemon.tpmState("web");
     byte[] keys = Files.readAllBytes(tpm);
     ok("vm snapshot web@off");
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     mark(daemon.variables("web"), "lost");
 
     assertThat(ok(restore("vault/web@off", "again")))
@@ -147,7 +147,7 @@ class FirmwareIT {
   void nothingSucceedsWithoutVariablesThatShouldExist() throws IOException {
     define(VirtInstall.UEFI);
     ok("vm snapshot web@new");
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     assertThat(ok(restore("vault/web", "unused") + " --dry-run")).contains("firmware's defaults");
 
     Path password = Files.writeString(bed.folder.resolve("password"), "secret");
@@ -155,7 +155,7 @@ class FirmwareIT {
     Files.delete(runOnce("web"));
     assertThat(fails("vm snapshot web@lost")).contains("web_VARS.fd is missing");
     assertThat(fails("vm clone web copy")).contains("web_VARS.fd is missing");
-    assertThat(fails("disk send vm:web vault")).contains("but not the UEFI variables");
+    assertThat(fails("replica send vm:web vault")).contains("but not the UEFI variables");
     assertThat(fails("backup create vm:web offsite")).contains("but not the UEFI variables");
     ok("schedule set vm:web --keep 2 --every 1h --stop-at 100%");
     assertThat(fails("upkeep")).contains("but not the UEFI variables");
@@ -175,7 +175,7 @@ class FirmwareIT {
       Path record = state.resolve("state");
       Files.writeString(record, Files.readString(record).replace("files=uefi-vars", "files="));
     }
-    assertThat(fails("disk send vm:web vault --no-snapshot")).contains("not the UEFI variables");
+    assertThat(fails("replica send vm:web vault --no-snapshot")).contains("not the UEFI variables");
 
     assertThat(fails(restore("vault/web", "again"))).contains("saved without its UEFI variables");
     ok(restore("vault/web", "again") + " --allow-damage --dry-run");
@@ -183,7 +183,7 @@ class FirmwareIT {
     assertThat(bed.cli.run("replica", "list", "--json").json().at("/copies/0/behind").asInt())
         .isEqualTo(1);
 
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     ok(restore("vault/web", "again"));
     assertThat(markAtStart("again")).isEqualTo("good");
   }
@@ -241,7 +241,7 @@ class FirmwareIT {
             .replaceFirst("<nvram.*</nvram>", "<nvram format='qcow2'>" + image + "</nvram>"));
     mark(image, "next");
     ok("vm snapshot web@qcow2");
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
 
     ok(restore("vault/web@qcow2", "again"));
     assertThat(VariablesFile.isQcow2(daemon.variables("again"))).isFalse();

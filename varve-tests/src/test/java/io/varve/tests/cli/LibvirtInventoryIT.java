@@ -239,7 +239,7 @@ class LibvirtInventoryIT {
     define("web", bed.diskXml("web", "vda") + bed.diskXml("logs", "vdb"));
     cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
     cli.ok("schedule", "set", "vm:web", "--keep", "3");
-    cli.ok("disk", "send", "vm:web", "usb", "--follow");
+    cli.ok("replica", "send", "vm:web", "usb", "--follow");
     write("p/logs", "9");
     try (TypedServer _ = bed.serve("--group", bed.group())) {
       cli.ok("attach", "p/logs", "--vm", "web");

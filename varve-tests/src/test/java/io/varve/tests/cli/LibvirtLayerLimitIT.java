@@ -34,11 +34,11 @@ class LibvirtLayerLimitIT {
       bed.disk("web");
       start(bed, 2);
       bed.cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
-      assertThat(bed.cli.ok("disk", "send", "p/web", "usb").err()).doesNotContain("varve serve");
-      assertThat(bed.cli.ok("disk", "send", "p/web", "usb", "--follow").err())
+      assertThat(bed.cli.ok("replica", "send", "p/web", "usb").err()).doesNotContain("varve serve");
+      assertThat(bed.cli.ok("replica", "send", "p/web", "usb", "--follow").err())
           .contains("every upkeep", "varve schedule set vm:web --keep 7d", "varve serve");
       bed.cli.ok("schedule", "set", "vm:web", "--keep", "7d");
-      assertThat(bed.cli.ok("disk", "send", "p/web", "usb", "--follow").err())
+      assertThat(bed.cli.ok("replica", "send", "p/web", "usb", "--follow").err())
           .doesNotContain("every upkeep");
     }
   }

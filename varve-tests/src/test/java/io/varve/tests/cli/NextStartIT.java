@@ -103,7 +103,7 @@ class NextStartIT {
     assertThat(upkeep.code()).isNotZero();
     assertThat(upkeep.out() + upkeep.err()).contains("virsh save");
     cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
-    assertThat(cli.run("disk", "send", "vm:web", "usb").code()).isNotZero();
+    assertThat(cli.run("replica", "send", "vm:web", "usb").code()).isNotZero();
     assertThat(bed.file("web")).isEqualTo(active);
 
     bed.virsh("restore", image, "--running");

@@ -70,7 +70,7 @@ class RemainingItemsIT {
   }
 
   private void sendAndLose(String vault) throws IOException {
-    ok(bed.cli, "disk send vm:web " + vault);
+    ok(bed.cli, "replica send vm:web " + vault);
     bed.virsh("undefine", "web");
     ok(bed.cli, "vm remove web");
   }

@@ -47,7 +47,7 @@ class ReplicationCliTest {
   }
 
   private void deleteOriginal() {
-    ok("copy forget main/shop usb");
+    ok("replica forget main/shop usb");
     ok("disk delete main/shop --with-snapshots --yes");
   }
 
@@ -73,12 +73,13 @@ class ReplicationCliTest {
 
   @Test
   void upkeepFailsWhileAReplicaCannotFollow() {
-    ok("disk send main/shop usb --follow");
+    ok("replica send main/shop usb --follow");
     write("usb/shop", 'X');
     write("main/shop", 'B');
     assertThat(varve.run("upkeep").code()).isEqualTo(1);
     assertThat(varve.run("upkeep").code()).as("with nothing left to send").isEqualTo(1);
-    String problem = ok("disk send main/shop usb --json").json().at("/copies/0/problem").asString();
+    String problem =
+        ok("replica send main/shop usb --json").json().at("/copies/0/problem").asString();
     follow(problem + " --yes");
     ok("upkeep");
     assertThat(read("usb/shop")).isEqualTo("B");
@@ -86,8 +87,8 @@ class ReplicationCliTest {
 
   @Test
   void aRestoredDiskWithoutAScheduleIsReplicatedOnEveryUpkeep() {
-    ok("disk send main usb --follow");
-    ok("disk send usb/shop main/back");
+    ok("replica send main usb --follow");
+    ok("replica send usb/shop main/back");
     ok("upkeep");
     write("main/back", 'B');
     ok("upkeep");
@@ -98,7 +99,7 @@ class ReplicationCliTest {
   void replicationWaitsOnlyForAScheduleThatIsInForce() {
     ok("schedule set main --keep 7d");
     ok("upkeep");
-    ok("disk send main usb --follow");
+    ok("replica send main usb --follow");
     write("main/shop", 'B');
     now = now.plus(Duration.ofMinutes(15));
     String log = ok("upkeep").out();
@@ -116,8 +117,8 @@ class ReplicationCliTest {
       ok("upkeep");
       now = now.plus(Duration.ofDays(1));
     }
-    ok("disk send main/shop usb");
-    ok("disk send usb/shop main/back");
+    ok("replica send main/shop usb");
+    ok("replica send usb/shop main/back");
     ok("upkeep main");
     assertThat(ok("snapshot find -H main/back").out().lines()).hasSize(4);
   }
@@ -127,24 +128,24 @@ class ReplicationCliTest {
     ok("snapshot create main/shop@old");
     write("main/shop", 'B');
     ok("snapshot create main/shop@sent");
-    ok("disk send main/shop usb --follow");
+    ok("replica send main/shop usb --follow");
     write("main/shop", 'C');
     ok("snapshot create main/shop@missed");
     ok("snapshot revert main/shop@old --yes");
-    assertThat(ok("copy list").out()).containsPattern("the replica lacks[^@]*@missed\n");
-    assertThat(ok("copy list --json").json().at("/copies/0/omitted").toString())
+    assertThat(ok("replica list").out()).containsPattern("the replica lacks[^@]*@missed\n");
+    assertThat(ok("replica list --json").json().at("/copies/0/omitted").toString())
         .isEqualTo("[\"missed\"]");
 
     ok("upkeep");
 
-    assertThat(ok("copy list").out()).doesNotContain("missed");
+    assertThat(ok("replica list").out()).doesNotContain("missed");
     assertThat(read("usb/shop@missed")).isEqualTo("C");
     assertThat(read("usb/shop")).isEqualTo("A");
   }
 
   @Test
   void aBareNameDoesNotPassToTheReplica() {
-    ok("disk send main/shop usb");
+    ok("replica send main/shop usb");
     assertThat(ok("disk path shop").err()).isEmpty();
     ok("disk rename main/shop web");
     assertBareNameIsRefused();
@@ -152,7 +153,7 @@ class ReplicationCliTest {
     deleteOriginal();
     assertBareNameIsRefused();
     assertThat(ok("disk path usb/shop").err()).isEmpty();
-    ok("disk send usb/shop main/back");
+    ok("replica send usb/shop main/back");
     assertThat(ok("disk path back").err()).isEmpty();
   }
 
@@ -165,24 +166,24 @@ class ReplicationCliTest {
 
   @Test
   void aBareNameNeverPrefersTheBackupToTheRestoredDisk() {
-    ok("disk send main/shop usb");
+    ok("replica send main/shop usb");
     deleteOriginal();
-    ok("disk send usb/shop main");
+    ok("replica send usb/shop main");
     assertThat(varve.run("disk", "path", "shop").err()).contains("in 2 pools", "main/shop");
   }
 
   @Test
   void theAdviceForSendingASnapshotNamesItsDisk() {
     ok("snapshot create main/shop@s");
-    assertThat(varve.run("disk", "send", "main/shop@s", "usb").err())
+    assertThat(varve.run("replica", "send", "main/shop@s", "usb").err())
         .contains("without the snapshot: main/shop")
         .doesNotContain("disk@snapshot");
   }
 
   @Test
   void theAdviceForDeletingAReplicatedDiskEndsItsReplication() {
-    ok("disk send main/shop usb --follow");
-    ok("disk send main/shop usb/second");
+    ok("replica send main/shop usb --follow");
+    ok("replica send main/shop usb/second");
     String delete = "disk delete main/shop --with-snapshots --yes";
     String advice = varve.run(delete.split(" ")).err();
     assertThat(advice).contains("varve replica forget main/shop usb");

@@ -147,7 +147,7 @@ class RestoreHostCheckIT {
         <interface type='network'><source network='office'/></interface>
         <interface type='bridge'><source bridge='br-absent'/></interface>
         """);
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     loseHost();
 
     assertRefused("web --start", "--network office=NEW --network br-absent=NEW");
@@ -164,13 +164,13 @@ class RestoreHostCheckIT {
     web("");
     bed.start("web");
     bed.virsh("managedsave", "web");
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     loseHost();
 
     ok(restore("web"));
 
     ok("disk write new/web 0 --pattern 0x11 --length 4K");
-    assertThat(ok("disk send vm:web vault").out()).contains("sent 1");
+    assertThat(ok("replica send vm:web vault").out()).contains("sent 1");
   }
 
   @Test
@@ -179,7 +179,7 @@ class RestoreHostCheckIT {
     for (String disk : List.of("web", "data")) {
       ok("disk write p/" + disk + " 0 --pattern 0x11 --length 8M");
     }
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     loseHost();
     ok("pool forget new --yes");
     try (ScratchFileSystem small = ScratchFileSystem.tmpfs(bed.folder, 14 << 20)) {

@@ -88,7 +88,7 @@ class RestoredDefinitionIT {
     bed.virsh("desc", "Web_server", "--config", "pending");
     bed.virsh("attach-disk", "Web_server", bed.disk("hot").toString(), "vdb", "--subdriver=qcow2");
     String uuid = bed.virsh("domuuid", "Web_server");
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     bed.close();
     ok("vm remove web");
 
@@ -106,7 +106,7 @@ class RestoredDefinitionIT {
     bed.start("web");
     bed.virsh("setmaxmem", "web", "64M", "--config");
     ok("vm snapshot web@warm --memory");
-    ok("disk send vm:web vault --no-snapshot");
+    ok("replica send vm:web vault --no-snapshot");
 
     assertThat(ok(restore("web --as cold")).out()).doesNotContain("dropped");
     assertThat(bed.stored("cold")).contains("host-model", ">65536</memory>");
@@ -115,10 +115,10 @@ class RestoredDefinitionIT {
   @Test
   void anEditIsAChange() throws IOException {
     web("");
-    ok("disk send vm:web vault");
-    assertThat(ok("disk send vm:web vault").out()).doesNotContain("sent 1");
+    ok("replica send vm:web vault");
+    assertThat(ok("replica send vm:web vault").out()).doesNotContain("sent 1");
     bed.virsh("desc", "web", "--config", "edited");
-    assertThat(ok("disk send vm:web vault").out()).contains("sent 1");
+    assertThat(ok("replica send vm:web vault").out()).contains("sent 1");
     ok(restore("web --as again"));
     assertThat(bed.stored("again")).contains("edited");
 
@@ -132,7 +132,7 @@ class RestoredDefinitionIT {
     web("<interface type='bridge'><source bridge='br0'/><mac address='" + MAC + "'/></interface>");
     String uuid = bed.virsh("domuuid", "web").strip();
     ok("vm snapshot web@one");
-    ok("disk send vm:web vault");
+    ok("replica send vm:web vault");
     bed.close();
     ok("vm remove web");
 
@@ -142,7 +142,7 @@ class RestoredDefinitionIT {
     ok("vm revert drill@one --restore-definition --yes");
     assertThat(bed.settings("drill")).isEqualTo(own);
 
-    ok("disk send vm:drill vault");
+    ok("replica send vm:drill vault");
     String ownUuid = bed.virsh("domuuid", "drill").strip();
     bed.close();
     ok("vm remove drill");
@@ -163,7 +163,7 @@ class RestoredDefinitionIT {
     bed.add("web");
     try (TypedServer _ = bed.serve("--group", bed.group())) {
       ok("attach p/web --vhost --vm web");
-      ok("disk send vm:web vault");
+      ok("replica send vm:web vault");
     }
     assertThat(ok(restore("web --as again")).out()).doesNotContain("dropped");
     assertThat(bed.stored("again")).contains("<serial>DATA", ">500<").doesNotContain("memfd");
@@ -175,7 +175,7 @@ class RestoredDefinitionIT {
         bed.diskXml("data", "vdb")
             + LibvirtBed.diskXml(bed.image("outside"), "vdc").replace("qcow2", "raw"));
     ok("vm snapshot web@one");
-    ok("disk send p/web vault --no-snapshot");
+    ok("replica send p/web vault --no-snapshot");
     String verify = "vm verify vault/web --pattern SeaBIOS --libvirt " + libvirt.uri();
 
     for (String command :

@@ -139,7 +139,7 @@ class SavedGuestIT {
 
     cli.ok("disk", "write", "p/web", "1M", "--pattern", "0x02", "--length", "4K");
     cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
-    cli.ok("disk", "send", "vm:web", "usb");
+    cli.ok("replica", "send", "vm:web", "usb");
     assertThat(cli.ok("disk", "read", "usb/web", "1M", "4K").bytes()).containsOnly(2);
   }
 
@@ -161,7 +161,7 @@ class SavedGuestIT {
   @Test
   void memoryThatSawAnOutsideChangeIsRefusedOnceThatIsDiscarded() throws IOException {
     cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
-    cli.ok("disk", "send", "p/web", "usb");
+    cli.ok("replica", "send", "p/web", "usb");
     write(2);
     bed.virsh("destroy", "web");
     ToolRun.of(List.of("qemu-img", "commit", bed.file("web").toString())).ok();

@@ -35,7 +35,7 @@ class UmaskIT {
     clone full web@one full
     disk export web export.qcow2
     disk import main/imported export.qcow2
-    disk send main/web vault
+    replica send main/web vault
     scrub main
     """
         .lines()

@@ -100,7 +100,7 @@ class UptimeIT {
     bed.ok("vm delete web@template --yes");
     String keep = LONG ? "24h,7d,4w" : "3h,2d";
     bed.ok("schedule set vm:web --keep " + keep);
-    bed.ok("disk send vm:web p --follow");
+    bed.ok("replica send vm:web p --follow");
     bed.ok("schedule set p --keep " + keep);
     backUp();
   }

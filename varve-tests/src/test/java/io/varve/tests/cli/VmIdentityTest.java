@@ -48,13 +48,13 @@ class VmIdentityTest {
     assertThat(varve.refused(1, "vm", "rename", "shop", "web").err()).contains("wild");
     ok("vm rename shop store");
     assertThat(ok("vm show store")).contains(id);
-    ok("disk send vm:store usb");
+    ok("replica send vm:store usb");
     assertThat(folder.resolve("home/seen")).content().contains("VARVE_HOOK_VM=store");
   }
 
   @Test
   void aVmThatLeavesAFollowedPoolIsStillReplicated() throws IOException {
-    ok("disk send pool:main usb --follow");
+    ok("replica send pool:main usb --follow");
     vm.end();
     ok("vm move shop --pool fast");
     ok("vm rename shop store");

@@ -62,7 +62,7 @@ class VmRestoreIT {
       varve.ok(data, "disk", "write", "p/web", "1M");
       varve.ok("vm", "snapshot", "web@" + snapshot);
     }
-    varve.ok("disk", "send", "vm:web", "vault");
+    varve.ok("replica", "send", "vm:web", "vault");
   }
 
   @AfterEach
@@ -250,7 +250,7 @@ class VmRestoreIT {
     }
     assertThat(varve.run("disk", "show", "new/off").out()).contains("incomplete");
     for (String refused :
-        List.of("snapshot create new/off@x", "check new/off", "disk send new/off p")) {
+        List.of("snapshot create new/off@x", "check new/off", "replica send new/off p")) {
       Cli.Result result = varve.run(refused.split(" "));
       assertThat(result.code()).as(refused).isNotZero();
       assertThat(result.err()).as(refused).contains("incomplete", "--resume off");
@@ -353,7 +353,7 @@ class VmRestoreIT {
       varve.ok("disk", "write", "p/busy", "0", "--pattern", "0x0" + i, "--length", "8M");
       varve.ok("vm", "snapshot", "busy@s" + i);
     }
-    varve.ok("disk", "send", "vm:busy", "vault");
+    varve.ok("replica", "send", "vm:busy", "vault");
 
     kill(startStalled("busy", "early", 3));
     assertThat(bed.virsh("dumpxml", "early")).doesNotContain("nbd", "restoring");

@@ -290,7 +290,7 @@ final class VmRows {
                 "<hostdev type='usb'><source><vendor id='0x1234'/><product id='0x5678'/></source>"
                     + "</hostdev></devices>"));
     bed.pool("vault");
-    bed.ok("disk send vm:web vault");
+    bed.ok("replica send vm:web vault");
     bed.ok("vm restore vault/web --pool p --as again --libvirt " + bed.daemon.uri());
   }
 

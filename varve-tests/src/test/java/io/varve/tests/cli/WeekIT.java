@@ -50,7 +50,7 @@ class WeekIT {
       varve.ok("disk", "create", "main/idle", "64M");
       varve.ok("schedule", "set", "main", "--keep", "6h,3d,1w");
       varve.ok("schedule", "set", "usb", "--keep", "7d");
-      varve.ok("disk", "send", "main", "usb", "--follow");
+      varve.ok("replica", "send", "main", "usb", "--follow");
       varve.ok("snapshot", "create", "main/web@upgrade", "--expires", "3d");
       for (int hours = 0; hours < 7 * 24; hours += 3) {
         String at = (hours * 64 % 4096) + "K";

@@ -88,7 +88,7 @@ class WithheldDefinitionIT {
   }
 
   private void sendAndLose(String vault) throws IOException {
-    ok("disk send vm:web " + vault);
+    ok("replica send vm:web " + vault);
     bed.virsh("undefine", "web");
     ok("vm remove web");
   }

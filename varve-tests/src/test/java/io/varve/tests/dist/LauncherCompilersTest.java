@@ -31,14 +31,10 @@ class LauncherCompilersTest {
       Set.of(
           "backup check",
           "backup create",
-          "bench",
           "check",
           "clone flatten",
           "clone full",
           "console",
-          "copy receive",
-          "copy send",
-          "copy verify",
           "copy serve",
           "disk adopt",
           "disk apply",
@@ -46,7 +42,6 @@ class LauncherCompilersTest {
           "disk import",
           "disk read",
           "disk receive",
-          "disk send",
           "disk write",
           "doctor",
           "io",
@@ -140,22 +135,22 @@ class LauncherCompilersTest {
     for (OptionSpec option : WholeTree.root().options()) {
       String typed = option.longestName() + (option.arity().min() > 0 ? " value" : "");
       if (!typed.equals("--help")) {
-        assertThat(hasBothCompilers(typed + " disk " + typed + " send a b")).as(typed).isTrue();
+        assertThat(hasBothCompilers(typed + " replica " + typed + " send a b")).as(typed).isTrue();
       }
     }
   }
 
   @ParameterizedTest
   @CsvSource({
-    "--home=/x -Hp disk send a b, true",
+    "--home=/x -Hp replica send a b, true",
     "vm clone a b --full, true",
     "@arguments, true",
     "vm clone a b, false",
     "--home upkeep disk list, false",
     "--server upkeep --fingerprint check --ca io disk list, false",
     "disk show send, false",
-    "help disk send, false",
-    "disk send --help, false",
+    "help replica send, false",
+    "replica send --help, false",
     "'', false"
   })
   void onlyTheCommandDecides(String line, boolean both) throws IOException {

@@ -28,7 +28,7 @@ class ReferenceTest {
   void earlierSpellingsAreLeftOut() throws IOException {
     assertThat(CommandPages.all().values().toString())
         .contains("# varve copy serve")
-        .doesNotContainPattern("# varve (copy (?!serve)|disk send|disk receive)");
+        .doesNotContainPattern("# varve (copy (?!serve)|disk receive)");
   }
 
   @Test

@@ -40,8 +40,8 @@ final class AdminTour {
     host.ok("disk write main/d 0 --length 64K --pattern 77");
     Path layer = Path.of(host.file("main/d"));
     host.ok("snapshot create main/d@one");
-    host.ok("disk send main/d usb --no-snapshot");
-    recorder.run("copy verify main/d --all");
+    host.ok("replica send main/d usb --no-snapshot");
+    recorder.run("replica verify main/d --all");
     recorder.run("scrub main");
     recorder.run("scrub main --every 30d --rate 50M");
     BitRot.flip(layer, 77);

@@ -163,9 +163,9 @@ final class CommandTour {
     run("schedule remove d");
     run("schedule remove d");
     run("pool create away " + folder.resolve("away"));
-    run("disk send d away/sent");
-    run("copy list");
-    run("copy forget d away/sent");
+    run("replica send d away/sent");
+    run("replica list");
+    run("replica forget d away/sent");
     run("disk delete away/sent --with-snapshots --yes");
     run("pool forget away --yes");
   }

@@ -80,20 +80,20 @@ final class HostTour {
   }
 
   private void replicas() {
-    run("disk send main/data usb --follow");
+    run("replica send main/data usb --follow");
     host.ok("disk write main/data 0 --pattern 2 --length 64K");
     run("snapshot create main/data@two");
-    run("copy list");
-    recorder.table("copy list");
+    run("replica list");
+    recorder.table("replica list");
     run("upkeep --dry-run");
     run("upkeep");
-    run("disk send main/data usb --no-snapshot");
-    run("disk send vm:shop usb");
-    run("disk send main/data nowhere");
-    run("disk send main/data /no/pool");
+    run("replica send main/data usb --no-snapshot");
+    run("replica send vm:shop usb");
+    run("replica send main/data nowhere");
+    run("replica send main/data /no/pool");
     run("disk delete main/data --with-snapshots --yes");
-    run("copy forget main/data usb");
-    run("copy forget vm:shop usb");
+    run("replica forget main/data usb");
+    run("replica forget vm:shop usb");
   }
 
   private void tables() {

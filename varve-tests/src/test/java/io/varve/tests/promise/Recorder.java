@@ -26,7 +26,6 @@ final class Recorder {
           "vm",
           "job",
           "schedule",
-          "copy",
           "cluster",
           "host",
           "hook",

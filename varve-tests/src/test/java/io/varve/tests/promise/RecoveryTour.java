@@ -41,7 +41,7 @@ final class RecoveryTour {
     recorder.run("vm move mail --pool main --dry-run");
     recorder.run("vm move mail --pool main");
     host.ok("vm snapshot mail@one");
-    host.ok("disk send vm:mail vault --no-snapshot");
+    host.ok("replica send vm:mail vault --no-snapshot");
     recorder.run("vm verify mail@one --pattern SeaBIOS");
     recorder.run("vm verify mail --every 1w");
     recorder.run("vm verify --list");

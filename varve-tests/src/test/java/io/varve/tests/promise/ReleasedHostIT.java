@@ -120,7 +120,7 @@ class ReleasedHostIT {
 
   private static void upkeepContinuesSchedulesAndReplicas(Host host) {
     assertThat(names(host, "schedule list")).hasSize(3);
-    assertThat(names(host, "copy list")).contains("main/data", "main/root", "main/logs");
+    assertThat(names(host, "replica list")).contains("main/data", "main/root", "main/logs");
     StoredHost.changeScheduledDisks(host, 23);
     host.ok("upkeep");
     for (String disk : List.of("main/root", "main/logs", "main/data")) {
@@ -132,7 +132,7 @@ class ReleasedHostIT {
     assertThat(StoredHost.digest(host, "usb/data")).isEqualTo(StoredHost.digest(host, "main/data"));
 
     host.ok("disk write main/logs 0 --length 4K --pattern 22");
-    host.ok("disk send vm:shop usb");
+    host.ok("replica send vm:shop usb");
     assertThat(StoredHost.digest(host, "usb/logs")).isEqualTo(StoredHost.digest(host, "main/logs"));
   }
 

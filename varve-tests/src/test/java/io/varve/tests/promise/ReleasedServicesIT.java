@@ -97,7 +97,7 @@ class ReleasedServicesIT {
     assertThat(host.folder().resolve("home/events")).hasContent("failure");
     host.ok("scrub main --repair --damaged");
     assertThat(host.ok("disk read main/app@one 0 128K").bytes()).containsOnly(StoredServices.DATA);
-    host.ok("copy verify vm:app --all");
+    host.ok("replica verify vm:app --all");
     assertThat(host.ok("scrub main --status").out()).contains("30d");
   }
 
@@ -128,7 +128,7 @@ class ReleasedServicesIT {
     assertThat(host.ok("metrics").out()).contains(booted.formatted("vault"));
 
     host.ok("disk write main/app 0 --length 4K --pattern 6");
-    host.ok("disk send vm:app vault");
+    host.ok("replica send vm:app vault");
     assertThat(host.ok("disk read vault/app 0 4K").bytes()).containsOnly(6);
   }
 

@@ -37,7 +37,7 @@ final class StoredCluster {
       h1.startVm("shop", "main/root");
       h1.ok("vm add shop --qmp " + h1.monitor("shop"));
       h1.ok("vm snapshot shop@one");
-      h1.ok("disk send main/root vault --follow");
+      h1.ok("replica send main/root vault --follow");
       h1.ok("upkeep");
       StoredTokens.create(h1);
       hosts.h2.ok("cluster join " + token + " --address " + hosts.address(2));

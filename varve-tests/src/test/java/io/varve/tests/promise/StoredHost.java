@@ -98,8 +98,8 @@ record StoredHost(Instant made, List<String> digests) {
   }
 
   private static void recordUpkeep(Host host) {
-    host.ok("disk send main/data usb --follow");
-    host.ok("disk send vm:shop usb");
+    host.ok("replica send main/data usb --follow");
+    host.ok("replica send vm:shop usb");
     host.ok("schedule set vm:shop --keep 2 --every 1h --stop-at 100%");
     host.ok("schedule set disk:main/data --keep 24h,7d --stop-at 100%");
     host.ok("schedule set pool:san --keep 7d --stop-at 100%");

@@ -52,7 +52,7 @@ record StoredServices(Instant made, Path layer) {
       BiosDomain.define(libvirt, "app", layer);
       host.ok("vm add app --libvirt " + libvirt.uri() + "#app");
       host.ok("vm snapshot app@one");
-      host.ok("disk send vm:app vault --no-snapshot");
+      host.ok("replica send vm:app vault --no-snapshot");
       host.ok("vm verify app --pattern SeaBIOS");
       host.ok("vm verify vault/app --every 1w --pattern SeaBIOS --libvirt " + libvirt.uri());
       recordSettings(host);
@@ -76,7 +76,7 @@ record StoredServices(Instant made, Path layer) {
     host.ok("disk create main/log 1M");
     host.ok("disk set main/log --iops 2000 --bandwidth 100M --io-mode buffered");
     host.ok("schedule set disk:main/log --keep 24h --stop-at 100%");
-    host.ok("disk send main/log vault --follow");
+    host.ok("replica send main/log vault --follow");
     for (String event : List.of("before-snapshot", "after-snapshot", "failure")) {
       host.varve()
           .ok("hook", "set", event, "--on", event, "--command", "echo $VARVE_HOOK_EVENT >> events");

@@ -51,7 +51,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// One `disk send`, or the replication step of one upkeep. Each VM is snapshotted at most once,
+/// One `replica send`, or the replication step of one upkeep. Each VM is snapshotted at most once,
 /// also if its disks go to several destinations. Once it is configured, several threads may send
 /// through it, each over its own connection.
 final class ReplicationRun implements Copies.Run {

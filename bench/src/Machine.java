@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.bench;
 
 import io.varve.image.storage.FileSystemKind;
 import java.io.IOException;
@@ -7,11 +6,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /// The machine a figure was measured on: without it a figure says little.
-public final class Machine {
+final class Machine {
   private Machine() {}
 
   /// One line: processor, memory, file system, system, Java.
-  public static String describe(Path folder) throws IOException {
+  static String describe(Path folder) throws IOException {
     return "%s, %d processors, %d GiB, %s, Linux %s, Java %s"
         .formatted(
             processor(),

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.bench;
 
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
@@ -21,7 +20,7 @@ import java.util.stream.IntStream;
 
 /// Measures what many fast clones of one snapshot take, made in one go; as many runs of `qemu-img
 /// create -b` on the same snapshot beside it, by turns.
-public final class CloneBench {
+final class CloneBench {
   private static final String POOL = "bench";
   private static final DiskAddress DISK = DiskAddress.disk(POOL, "golden");
   private static final long SIZE = 100L << 30;
@@ -37,14 +36,14 @@ public final class CloneBench {
 
   /// @param folder an empty folder for a pool; the caller deletes it
   /// @param qemuImg the program, where there is one
-  public CloneBench(Varve varve, Path folder, Optional<Path> qemuImg) {
+  CloneBench(Varve varve, Path folder, Optional<Path> qemuImg) {
     this.varve = varve;
     this.folder = folder;
     this.qemuImg = qemuImg;
   }
 
   /// Returns the lines of a Markdown table.
-  public List<String> run(int clones, int rounds) throws IOException {
+  List<String> run(int clones, int rounds) throws IOException {
     varve.pools().create(PoolSpec.virtual(POOL, folder.resolve("pool")));
     varve.disks().create(POOL, DISK.disk(), DiskSpec.of(SIZE));
     try (DiskSession session = varve.data().open(DISK, true)) {

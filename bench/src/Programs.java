@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.bench;
 
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.bench;
 
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
@@ -19,7 +18,7 @@ import java.util.Optional;
 
 /// Measures what a storage snapshot takes on a disk of 1 GiB and on one of 1 TiB, in turn, so that
 /// a noisy machine is noisy for both; `qemu-img create -b` on the same files beside it.
-public final class RowSnapshotBench {
+final class RowSnapshotBench {
   private static final String POOL = "bench";
   private static final int WRITES = 1024;
   private static final int WRITE_BYTES = 64 << 10;
@@ -37,14 +36,14 @@ public final class RowSnapshotBench {
 
   /// @param folder an empty folder for a pool; the caller deletes it
   /// @param qemuImg the program, where there is one
-  public RowSnapshotBench(Varve varve, Path folder, Optional<Path> qemuImg) {
+  RowSnapshotBench(Varve varve, Path folder, Optional<Path> qemuImg) {
     this.varve = varve;
     this.folder = folder;
     this.qemuImg = qemuImg;
   }
 
   /// Returns the lines of a Markdown table.
-  public List<String> run(int rounds) throws IOException {
+  List<String> run(int rounds) throws IOException {
     List<Subject> subjects = List.of(Subject.of("1 GiB", 1L << 30), Subject.of("1 TiB", 1L << 40));
     varve.pools().create(PoolSpec.virtual(POOL, folder.resolve("pool")));
     for (Subject subject : subjects) {
