@@ -4,6 +4,7 @@ import io.varve.catalog.SqliteCatalog;
 import io.varve.cli.Main;
 import io.varve.cli.Terminal;
 import io.varve.engine.EngineConfig;
+import io.varve.engine.Schedules;
 import io.varve.engine.Varve;
 import io.varve.engine.model.UpkeepEvent;
 import java.io.ByteArrayOutputStream;
@@ -53,7 +54,7 @@ final class VmHistory {
     Path home = Path.of(System.getenv("VARVE_HOME"));
     EngineConfig config = EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db")));
     try (Varve varve = Varve.open(config.withClock(clockAt(time)))) {
-      varve.schedules().run(null, false, VmHistory::requireSuccess);
+      varve.schedules().run(null, false, VmHistory::requireSuccess, Schedules.Hooks.NONE);
     }
   }
 

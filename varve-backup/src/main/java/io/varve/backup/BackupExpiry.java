@@ -30,10 +30,6 @@ import java.util.stream.Collectors;
 /// @param explicit the command that writes a backup names the rule, which then counts each manual
 ///   backup separately. See [ManualBackups]
 public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolean explicit) {
-  public BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone) {
-    this(keep, safeguards, zone, false);
-  }
-
   /// What only the host knows about a VM.
   ///
   /// @param detached the ids of disks that have left it. The last backup of each stays

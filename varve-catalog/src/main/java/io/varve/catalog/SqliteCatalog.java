@@ -24,12 +24,10 @@ public final class SqliteCatalog implements Catalog {
 
   private final Path file;
   private final Connection connection;
-  private final boolean takesCopies;
 
-  private SqliteCatalog(Path file, Connection connection, boolean takesCopies) {
+  private SqliteCatalog(Path file, Connection connection) {
     this.file = file;
     this.connection = connection;
-    this.takesCopies = takesCopies;
   }
 
   /// Opens the catalog, making or upgrading it where needed.
@@ -37,23 +35,6 @@ public final class SqliteCatalog implements Catalog {
   /// @param file in a folder that exists
   /// @throws CatalogException if it cannot be opened
   public static Catalog open(Path file) {
-    return open(file, true);
-  }
-
-  /// As [#open], for a program that asks the engine alone: virtual pools have books of their own,
-  /// and their rows are not copied here.
-  public static Catalog openWithoutCopies(Path file) {
-    return open(file, false);
-  }
-
-  /// The catalog of a home, as the command line has it: a program and its user see the same pools.
-  ///
-  /// @param home a folder that exists, such as that of [io.varve.engine.VarveHome]
-  public static Catalog ofHome(Path home) {
-    return openWithoutCopies(home.resolve("catalog.db"));
-  }
-
-  private static Catalog open(Path file, boolean takesCopies) {
     SQLiteDataSource source = new SQLiteDataSource(config());
     source.setUrl("jdbc:sqlite:" + file.toAbsolutePath());
     Reserve.keep(file);
@@ -68,10 +49,17 @@ public final class SqliteCatalog implements Catalog {
           connection.close();
         }
       }
-      return new SqliteCatalog(file, connection, takesCopies);
+      return new SqliteCatalog(file, connection);
     } catch (SQLException e) {
       throw new CatalogException("catalog " + file + " cannot be opened: " + reason(e), e);
     }
+  }
+
+  /// The catalog of a home, as the command line has it: a program and its user see the same pools.
+  ///
+  /// @param home a folder that exists, such as that of [io.varve.engine.VarveHome]
+  public static Catalog ofHome(Path home) {
+    return open(home.resolve("catalog.db"));
   }
 
   /// SQLite has many words for a folder of another user.
@@ -100,11 +88,6 @@ public final class SqliteCatalog implements Catalog {
     } catch (SQLException e) {
       throw translated(e);
     }
-  }
-
-  @Override
-  public boolean takesCopies() {
-    return takesCopies;
   }
 
   private CatalogException translated(SQLException e) {

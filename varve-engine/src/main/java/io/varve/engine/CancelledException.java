@@ -7,10 +7,6 @@ import org.jspecify.annotations.Nullable;
 public final class CancelledException extends VarveException {
   private static final long serialVersionUID = 1L;
 
-  public CancelledException(ProblemCode code, String reason, String cure) {
-    this(code, reason, cure, null);
-  }
-
   public CancelledException(
       ProblemCode code, String reason, String cure, @Nullable Throwable cause) {
     super(code, reason, cure, cause);

@@ -25,24 +25,18 @@ public interface Copies {
   /// Connects to a pool of this home. That is faster than through streams.
   ///
   /// @param disk the only disk that may be received, or null for any
-  default Connection connect(String pool, @Nullable String disk) {
-    throw Unsupported.by(this, "replicate to a local pool");
-  }
+  Connection connect(String pool, @Nullable String disk);
 
   /// Begins a run. The disks of a VM that are among `disks` are replicated from one atomic
   /// snapshot, also if they go to different destinations.
   ///
   /// @param disks addresses of all disks that the run will send
-  default Run begin(List<String> disks, Snapshotting policy) {
-    throw Unsupported.by(this, "replicate several disks in one run");
-  }
+  Run begin(List<String> disks, Snapshotting policy);
 
   /// The addresses of the disks of a pool, a disk or a VM.
   ///
   /// @param what a name in the syntax of [Schedules#subject]
-  default List<String> disks(String what) {
-    throw Unsupported.by(this, "list the disks of a replication source");
-  }
+  List<String> disks(String what);
 
   /// Serves one connection until the sender closes it.
   ///
@@ -54,9 +48,7 @@ public interface Copies {
   List<CopyView> list();
 
   /// Like [#list()], but reports each unreadable pool by name and continues.
-  default List<CopyView> list(BiConsumer<String, VarveException> unreadable) {
-    return list();
-  }
+  List<CopyView> list(BiConsumer<String, VarveException> unreadable);
 
   /// Makes upkeep replicate a pool, a disk or a VM on every run, or stops that. A followed disk
   /// stays followed when it is renamed.
@@ -71,12 +63,12 @@ public interface Copies {
 
   /// Records a failed replication for [#list], unless the disk is neither followed nor was ever
   /// sent to this destination.
-  void failed(DiskAddress disk, String to, String why);
+  default void failed(DiskAddress disk, String to, String why) {
+    failed(disk, to, why, null);
+  }
 
   /// The same with the [CopyView#problemCode].
-  default void failed(DiskAddress disk, String to, String why, @Nullable ProblemCode code) {
-    failed(disk, to, why);
-  }
+  void failed(DiskAddress disk, String to, String why, @Nullable ProblemCode code);
 
   /// Forgets a replica and releases its base, unless another replica needs it. The replica stays.
   void forget(DiskAddress disk, String to);
@@ -117,23 +109,17 @@ public interface Copies {
   interface Run {
     /// Whether to send the guest memory of the snapshots that have it. The choice is remembered for
     /// each disk and destination; the default is not to.
-    default void includeMemory(boolean include) {
-      throw Unsupported.by(this, "replicate guest memory");
-    }
+    void includeMemory(boolean include);
 
     /// Makes these disks the sources of their replicas, even if a disk that was restored from a
     /// replica has since become its source. The snapshots that the restored disk has sent are kept
     /// as a side branch.
-    default void takeOver() {
-      throw Unsupported.by(this, "take over a replica");
-    }
+    void takeOver();
 
     /// Calls hooks around each snapshot that the run takes.
     ///
     /// @param failures is passed to the hooks
-    default void useHooks(Schedules.Hooks hooks, Consumer<String> failures) {
-      throw Unsupported.by(this, "call hooks");
-    }
+    void useHooks(Schedules.Hooks hooks, Consumer<String> failures);
 
     /// Replicates disks to one destination. A disk that fails stops only the other disks of its VM.
     ///

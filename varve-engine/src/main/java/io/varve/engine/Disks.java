@@ -29,9 +29,7 @@ public interface Disks {
 
   /// Like [#importImage(String, String, Path, LayerFormat)], for an image that is embedded in a
   /// larger file or must not refer to other files.
-  default CloneOutcome importImage(String pool, String name, ImportSpec image) {
-    throw Unsupported.by(this, "import an image by its specification");
-  }
+  CloneOutcome importImage(String pool, String name, ImportSpec image);
 
   /// Registers an existing qcow2 file or block device in an external pool as a disk, in place. The
   /// only change to the image is Varve's identity in its header.
@@ -51,21 +49,16 @@ public interface Disks {
 
   /// Completes or rolls back an interrupted operation on the disk, as every operation does first.
   /// [#show] only reports it.
-  default void finish(DiskAddress disk) {}
+  void finish(DiskAddress disk);
 
   /// The active layer and the depth of the chain. Unlike [#show], it need not read any layer.
-  default ChainSummary chain(DiskAddress disk) {
-    DiskView view = show(disk);
-    return new ChainSummary(view.pool(), view.name(), view.poolKind(), view.file(), view.depth());
-  }
+  ChainSummary chain(DiskAddress disk);
 
   /// The file that a VM opens as this disk, after [#finish].
   ///
   /// @throws DamagedException if that file is a snapshot, because the pool's metadata log is
   ///   outdated
-  default Path path(DiskAddress disk) {
-    return show(disk).file();
-  }
+  Path path(DiskAddress disk);
 
   /// Renames a disk within its pool, without moving any file. On virtual storage the disk may be in
   /// use, and its snapshots and clones are unaffected. On external storage the image must have no
@@ -91,15 +84,13 @@ public interface Disks {
   /// would. Call it before asking the user to confirm such an operation. Changes nothing.
   ///
   /// @param disk the disk, or the snapshot to which it will be reverted
-  default void requireUnused(DiskAddress disk) {}
+  void requireUnused(DiskAddress disk);
 
   /// True only if a new snapshot would provably equal the disk's current one. False for a disk
   /// without a snapshot of its own in its chain, and while a program has it open for writing.
   ///
   /// @throws VarveException if the disk cannot be checked
-  default boolean isUnchanged(DiskAddress disk) {
-    return false;
-  }
+  boolean isUnchanged(DiskAddress disk);
 
   /// Computes exactly how many bytes [#delete] would free and move, assuming no undelete period.
   ///

@@ -34,20 +34,6 @@ public record EngineConfig(
     Pause pause,
     StepHook steps,
     StoreReserve reserve) {
-  /// Uses the default reserve.
-  public EngineConfig(
-      Path home,
-      Catalog catalog,
-      InstantSource clock,
-      ZoneId zone,
-      Supplier<UUID> ids,
-      ProgressListener progress,
-      Duration lockWait,
-      Pause pause,
-      StepHook steps) {
-    this(home, catalog, clock, zone, ids, progress, lockWait, pause, steps, StoreReserve.USUAL);
-  }
-
   /// Returns the defaults: the system clock, random IDs, and a lock timeout of five seconds.
   public static EngineConfig of(Path home, Catalog catalog) {
     return new EngineConfig(
@@ -59,7 +45,8 @@ public record EngineConfig(
         ProgressListener.NONE,
         Duration.ofSeconds(5),
         Pause.REAL,
-        StepHook.NONE);
+        StepHook.NONE,
+        StoreReserve.USUAL);
   }
 
   public EngineConfig withProgress(ProgressListener listener) {

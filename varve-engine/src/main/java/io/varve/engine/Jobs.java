@@ -43,9 +43,7 @@ public interface Jobs {
   /// enough merged layers have accumulated. All other methods that run jobs refresh it at once.
   ///
   /// @param notFreed receives a message for each failure
-  default List<JobView> runAll(@Nullable String pool, BiConsumer<String, VarveException> notFreed) {
-    return runAll(pool);
-  }
+  List<JobView> runAll(@Nullable String pool, BiConsumer<String, VarveException> notFreed);
 
   /// Runs these jobs and all others in the same disk families, including those queued in the
   /// meantime, and returns their resulting states. This lets a caller finish its own delete without
@@ -57,16 +55,9 @@ public interface Jobs {
   /// waiting job does not delay the others.
   List<JobView> await(List<String> ids);
 
-  /// Like [#await(List)], for one job.
-  default JobView await(String id) {
-    return await(List.of(id)).getFirst();
-  }
-
   /// Like [#await(List)], with a timeout. When it expires, a job that this call is running stops at
   /// its next step, and resumes there on its next run.
-  default List<JobView> await(List<String> ids, Duration longest) {
-    return await(ids);
-  }
+  List<JobView> await(List<String> ids, Duration longest);
 
   /// Pauses the job at its next step. Has no effect on a job that has ended.
   JobView pause(String id);

@@ -58,27 +58,19 @@ public interface Pools {
 
   /// Sets whether upkeep makes running VMs release deleted layers, which pauses a libvirt guest
   /// briefly. Refused for external storage.
-  default PoolView setAutoRefresh(String pool, boolean on) {
-    throw Unsupported.by(this, "set auto-refresh");
-  }
+  PoolView setAutoRefresh(String pool, boolean on);
 
   /// See [#setAutoRefresh]. True by default, and false for external storage.
-  default boolean autoRefresh(String pool) {
-    throw Unsupported.by(this, "read auto-refresh");
-  }
+  boolean autoRefresh(String pool);
 
   /// Limits the rate at which mirrors, backups and replicas read the disks of a virtual pool. It
   /// applies to the reads that begin afterwards.
   ///
   /// @param bytesPerSecond 0 for no limit
-  default PoolView setReadRate(String pool, long bytesPerSecond) {
-    throw Unsupported.by(this, "set a read rate");
-  }
+  PoolView setReadRate(String pool, long bytesPerSecond);
 
   /// See [#setReadRate]. 0 by default, and for external storage.
-  default long readRate(String pool) {
-    throw Unsupported.by(this, "read a read rate");
-  }
+  long readRate(String pool);
 
   /// Sets the free space that copies and merges leave for VMs in a virtual pool. Applies to every
   /// process that uses the pool.
@@ -92,14 +84,10 @@ public interface Pools {
 
   /// Rebuilds a pool's metadata from its files. Deletes nothing.
   ///
+  /// @param spec the choices for disks that have files of different ages
   /// @throws DamagedException with [ProblemCode#MIXED_FILES] if a disk has files of different ages.
   ///   That disk is then refused until a rescan resolves it, and the other families are rescanned
-  RescanReport rescan(String pool);
-
-  /// Like [#rescan(String)], with the choices for disks that have files of different ages.
-  default RescanReport rescan(String pool, RescanSpec spec) {
-    throw Unsupported.by(this, "rescan with choices");
-  }
+  RescanReport rescan(String pool, RescanSpec spec);
 
   /// Rescans the virtual pool in a directory. The catalog need not list the pool, or may list it
   /// under the path from which it was moved. Given a block device, updates the path of the pool
@@ -108,9 +96,6 @@ public interface Pools {
 
   /// Deletes retired layers that no longer need to be kept; merges those that only one node reads,
   /// also into clones.
-  CollectOutcome collect(String pool);
-
-  /// Like [#collect(String)].
   ///
   /// @param now also purge deleted snapshots that are still recoverable
   CollectOutcome collect(String pool, boolean now);

@@ -37,14 +37,10 @@ public interface Schedules {
   List<ScheduleView> list();
 
   /// The addresses of the disks that a schedule snapshots at least daily.
-  default Set<String> dailyDisks() {
-    return Set.of();
-  }
+  Set<String> dailyDisks();
 
   /// One line for each pool or schedule that [#list] omits because it cannot be read.
-  default List<String> unreadable() {
-    return List.of();
-  }
+  List<String> unreadable();
 
   /// Takes the snapshots that are due, then applies retention and expiry. If several were missed,
   /// one is taken. A failure is reported as an event and stops nothing else.
@@ -54,13 +50,8 @@ public interface Schedules {
   ///
   /// @param pool a pool's name, or null for all pools
   /// @param dryRun only report what would be done
-  void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> events);
-
-  /// Like [#run(String, boolean, Consumer)], and calls hooks around each snapshot.
-  default void run(
-      @Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> events, Hooks hooks) {
-    throw Unsupported.by(this, "call hooks");
-  }
+  /// @param hooks called around each snapshot
+  void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> events, Hooks hooks);
 
   /// A snapshot that is due.
   ///

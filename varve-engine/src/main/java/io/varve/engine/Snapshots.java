@@ -26,13 +26,8 @@ public interface Snapshots {
   ///
   /// @throws InvalidRequestException if the description is invalid, the time has passed, or the
   ///   remark is marked as scheduled
-  default SnapshotView create(
-      DiskAddress disk, String name, SnapshotKindChoice kind, SnapshotRemark remark) {
-    if (!remark.equals(SnapshotRemark.NONE)) {
-      throw Unsupported.by(this, "create a snapshot with a remark");
-    }
-    return create(disk, name, kind);
-  }
+  SnapshotView create(
+      DiskAddress disk, String name, SnapshotKindChoice kind, SnapshotRemark remark);
 
   /// The tree of the disk, clones included.
   ///
@@ -78,16 +73,12 @@ public interface Snapshots {
   DeletePreview preview(List<DiskAddress> snapshots);
 
   /// Throws the exception with which [#delete(List, Duration)] would refuse. Changes nothing.
-  default void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace) {
-    preview(snapshots);
-  }
+  void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace);
 
   /// Divides snapshots into the groups whose disks share layers. [#delete(List)] and [#preview]
   /// take one group, and the figures of different groups add up. The addresses that are returned
   /// name their pools and have no duplicates.
-  default List<List<DiskAddress>> related(List<DiskAddress> snapshots) {
-    throw Unsupported.by(this, "group related snapshots");
-  }
+  List<List<DiskAddress>> related(List<DiskAddress> snapshots);
 
   /// Protects a storage snapshot from deletion, including with its disk, until it is released. The
   /// hold is also recorded in the layer's header, so a rescan restores it. The holder and the

@@ -5,10 +5,8 @@ import io.varve.engine.model.AddressMap;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.PoolSpace;
 import io.varve.engine.model.SpaceAccount;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 
 /// Reports the space usage of disks and snapshots. The figures are computed from the layers'
 /// tables, not estimated. Results for frozen layers are cached until their files change.
@@ -30,22 +28,16 @@ public interface Space {
 
   /// Like [#pool], without entries for snapshots. With thousands of snapshots, computing what
   /// deleting each would free dominates the cost.
-  default PoolSpace disks(String pool) {
-    return pool(pool);
-  }
+  PoolSpace disks(String pool);
 
   /// The data that no disk reads any more and that snapshots keep, including recoverable ones, by
   /// the address of the disk whose layers store it. Disks whose figure is unknown because a layer
   /// cannot be read are left out. A disk without snapshots and relatives is not read.
-  default Map<String, Long> heldBySnapshots(String pool) {
-    return Map.of();
-  }
+  Map<String, Long> heldBySnapshots(String pool);
 
   /// The bytes that the saved memory, firmware variables and metadata of VM states occupy in a
   /// pool, in addition to its layers.
-  default long ofVmStates(String pool) {
-    return 0;
-  }
+  long ofVmStates(String pool);
 
   /// Maps a range of a disk or snapshot, layer by layer. The size of the result depends only on
   /// `buckets` and `limit`.
@@ -54,19 +46,8 @@ public interface Space {
   /// @param buckets the most buckets to divide the range into
   /// @param skip number of newer layers to omit
   /// @param limit the most layers to return
-  default AddressMap map(
-      DiskAddress source, long offset, long length, int buckets, int skip, int limit) {
-    throw Unsupported.by(this, "map the addresses of a disk");
-  }
+  AddressMap map(DiskAddress source, long offset, long length, int buckets, int skip, int limit);
 
   /// The deleted layers of a pool that processes still have open. Scans this host's processes.
-  default HeldOpen heldOpen(String pool) {
-    throw Unsupported.by(this, "measure deleted layers that are open");
-  }
-
-  /// The part of [#heldOpen(String)] that each of these jobs has deleted. Jobs whose files had no
-  /// readers are omitted, and need no scan.
-  default Map<UUID, HeldOpen> heldOpen(String pool, Collection<UUID> jobs) {
-    throw Unsupported.by(this, "measure deleted layers that are open");
-  }
+  HeldOpen heldOpen(String pool);
 }

@@ -32,18 +32,12 @@ public interface Varve extends AutoCloseable {
   Vms vms();
 
   /// Scheduled snapshots, and the descriptions and expiry times of snapshots.
-  default Schedules schedules() {
-    throw Unsupported.by(this, "run schedules");
-  }
+  Schedules schedules();
 
-  default Copies copies() {
-    throw Unsupported.by(this, "replicate disks");
-  }
+  Copies copies();
 
   /// Moves VMs and disks into, out of and between pools.
-  default Relocations relocations() {
-    throw Unsupported.by(this, "move VMs and disks");
-  }
+  Relocations relocations();
 
   /// Closes the catalog. Sessions that are still open stay usable; their I/O counters are lost.
   @Override

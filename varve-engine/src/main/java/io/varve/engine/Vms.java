@@ -42,13 +42,11 @@ public interface Vms {
 
   /// Completes or rolls back interrupted operations on all VMs, as each operation on a VM does
   /// first. [#show] and [#list] only report them, and may lack the disks of such a VM.
-  default void recover() {}
+  void recover();
 
   /// One entry for each disk in a virtual pool that a libvirt VM opens as a file. VMs that cannot
   /// be reached have none; [#list] reports them.
-  default List<VmLayerCount> layerCounts() {
-    return List.of();
-  }
+  List<VmLayerCount> layerCounts();
 
   /// Takes an atomic snapshot of all of a VM's disks that are in pools.
   ///
@@ -60,29 +58,19 @@ public interface Vms {
   /// @param excluded addresses with their pool
   /// @throws RefusedException if no disk remains, or if memory is requested while a disk is
   ///   excluded
-  default VmSnapshotOutcome snapshot(
-      String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded) {
-    if (!excluded.isEmpty()) {
-      throw Unsupported.by(this, "exclude disks from a snapshot");
-    }
-    return snapshot(name, snapshot, spec);
-  }
+  VmSnapshotOutcome snapshot(
+      String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded);
 
   /// Takes an atomic snapshot with a description and an expiry time, which commit with the snapshot
   /// of each disk.
   ///
   /// @throws InvalidRequestException as [Snapshots#create] does for a remark
-  default VmSnapshotOutcome snapshot(
+  VmSnapshotOutcome snapshot(
       String name,
       String snapshot,
       VmSnapshotSpec spec,
       Set<DiskAddress> excluded,
-      SnapshotRemark remark) {
-    if (!remark.equals(SnapshotRemark.NONE)) {
-      throw Unsupported.by(this, "create a snapshot with a remark");
-    }
-    return snapshot(name, snapshot, spec, excluded);
-  }
+      SnapshotRemark remark);
 
   /// Atomically reverts all disks of a VM to a snapshot that they all have, together with its UEFI
   /// variables and TPM state if those were saved. A VM that is off boots from that state next time.
@@ -136,7 +124,7 @@ public interface Vms {
 
   /// Removes the backing files from the managed saves of all reachable VMs. Each lists those that
   /// its guest had open, and cannot be restored if one was merged away while the guest ran.
-  default void repairManagedSaves() {}
+  void repairManagedSaves();
 
   /// Opens a point-in-time view of a disk for a long read, even if its VM is running. Close it when
   /// all readers have finished.

@@ -10,6 +10,7 @@ import io.varve.engine.model.AdoptReport;
 import io.varve.engine.model.AdoptSpec;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.testkit.QemuHolder;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -84,7 +85,7 @@ final class AdoptIT {
 
   private void requireHealthy(TestBed where) throws IOException {
     assertThat(where.varve.upkeep().doctor("p", new DoctorSpec(false, true)).ailments()).isEmpty();
-    assertThat(where.varve.pools().rescan("p").findings()).isEmpty();
+    assertThat(where.varve.pools().rescan("p", RescanSpec.REFUSE).findings()).isEmpty();
     for (Path file : where.layerFiles()) {
       qemu.img("check", "-q", file.toString()).ok();
     }

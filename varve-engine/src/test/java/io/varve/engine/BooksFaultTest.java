@@ -9,8 +9,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.catalog.Catalog;
-import io.varve.engine.catalog.CatalogException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
@@ -21,6 +19,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
@@ -98,7 +97,7 @@ class BooksFaultTest {
     assertThatExceptionOfType(DamagedException.class)
         .isThrownBy(() -> bed.varve.snapshots().create(at("p/d"), "s", SnapshotKindChoice.AUTO));
 
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.varve.disks().list(POOL))
         .extracting(DiskView::name)
         .containsExactly("d", "one", "two");
@@ -200,7 +199,7 @@ class BooksFaultTest {
         .isThrownBy(() -> bed.varve.disks().path(at("d")))
         .withMessageContaining("varve pool rescan p");
     assertThat(bed.varve.disks().show(at("d")).problem()).contains("newer active layer");
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.varve.disks().path(at("d"))).isEqualTo(now);
     assertThat(bed.varve.snapshots().list(at("d"))).extracting(SnapshotView::name).contains("s");
   }
@@ -219,44 +218,7 @@ class BooksFaultTest {
     } catch (VarveException e) {
       assertThat(e.code()).isNotNull();
     }
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.read("d", 0)).isEqualTo(3);
-  }
-
-  /// The file system of a program's own catalog is full.
-  @Test
-  void nothingDependsOnTheCopiesInACatalog() throws IOException {
-    MemoryCatalog rows = new MemoryCatalog();
-    boolean[] full = {false};
-    Catalog home =
-        new Catalog() {
-          @Override
-          public <T> T inTransaction(Work<T> work) {
-            return rows.inTransaction(tx -> {
-              int before = tx.jobs().size() + tx.disks().size() + count(tx);
-              T result = work.run(tx);
-              if (full[0] && before != tx.jobs().size() + tx.disks().size() + count(tx)) {
-                throw new CatalogException("the catalog is full", null);
-              }
-              return result;
-            });
-          }
-
-          private static int count(CatalogTx tx) {
-            return tx.pools().stream()
-                .mapToInt(each -> tx.layersOfPool(each.id()).size() + tx.intents(each.id()).size())
-                .sum();
-          }
-
-          @Override
-          public void close() {}
-        };
-    Path folder = Files.createDirectories(root.resolve("third"));
-    try (Varve third = Varve.open(EngineConfig.of(folder, home))) {
-      third.pools().rescan(bed.folder);
-      full[0] = true;
-      third.snapshots().create(at("d"), "s", SnapshotKindChoice.AUTO);
-      assertThat(third.snapshots().list(at("d"))).hasSize(1);
-    }
   }
 }

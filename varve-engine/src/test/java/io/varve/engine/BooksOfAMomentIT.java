@@ -15,6 +15,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
@@ -305,7 +306,7 @@ final class BooksOfAMomentIT {
         Files.write(file.getKey(), file.getValue());
       }
       use(bed);
-      bed.varve.pools().rescan(POOL);
+      bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
       bed.runJobs();
       comeBack(bed.varve);
       Map<String, byte[]> found = states(bed);
@@ -361,7 +362,7 @@ final class BooksOfAMomentIT {
         List.<Consumer<Varve>>of(
             v -> v.disks().list(POOL).forEach(disk -> v.disks().path(at(disk.name()))),
             v -> v.jobs().runAll(null),
-            v -> v.pools().collect(POOL),
+            v -> v.pools().collect(POOL, false),
             v -> v.upkeep().doctor(POOL, new DoctorSpec(true, false)))) {
       try {
         each.accept(bed.varve);

@@ -12,6 +12,7 @@ import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.nio.file.Path;
@@ -139,7 +140,7 @@ final class CloneTest {
     if (left > 0) {
       assertThat(bed.read("c39", 0)).isEqualTo(1);
     }
-    assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
   }
 
   private static final class Died extends Error {
@@ -169,7 +170,7 @@ final class CloneTest {
     assertThat(bed.tree("c")).containsExactly("(retired)<-", "*p/c<(retired)");
     assertThat(bed.varve.disks().show(at("c")).clonedFrom()).isNull();
     assertThat(bed.layerFiles()).hasSize(2);
-    assertThat(bed.varve.pools().collect(POOL).removed()).isEqualTo(1);
+    assertThat(bed.varve.pools().collect(POOL, false).removed()).isEqualTo(1);
     assertThat(bed.layerFiles()).hasSize(1);
     assertThat(bed.read("c", 0)).isEqualTo(1);
   }

@@ -12,6 +12,7 @@ import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -72,7 +73,7 @@ final class CompactionTest {
       assertThat(bed.readAll("a")).isEqualTo(a);
       assertThat(bed.readAll("b")).isEqualTo(b);
       assertThat(bed.varve.pools().compact(POOL, true).steps()).isEmpty();
-      assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     }
   }
 
@@ -272,7 +273,7 @@ final class CompactionTest {
           reclaimed += compact(bed, disks, snapshots);
         }
       }
-      assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     }
     assertThat(reclaimed).isPositive();
   }

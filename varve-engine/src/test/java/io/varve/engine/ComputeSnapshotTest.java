@@ -17,6 +17,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotTree;
@@ -250,7 +251,7 @@ final class ComputeSnapshotTest {
 
     bed.varve.pools().forget("x", true);
     bed.varve.pools().create(PoolSpec.external("x", place));
-    RescanReport report = bed.varve.pools().rescan("x");
+    RescanReport report = bed.varve.pools().rescan("x", RescanSpec.REFUSE);
 
     assertThat(report.disks()).isEqualTo(1);
     assertThat(report.snapshots()).isEqualTo(4);
@@ -292,7 +293,7 @@ final class ComputeSnapshotTest {
     bed.varve.disks().unregister(at("d"));
 
     assertThat(bed.varve.disks().list("x")).isEmpty();
-    assertThat(bed.varve.pools().rescan("x").findings())
+    assertThat(bed.varve.pools().rescan("x", RescanSpec.REFUSE).findings())
         .singleElement()
         .satisfies(finding -> assertThat(finding.problem()).contains("no Varve identity"));
     bed.varve.disks().register("x", "again", image);

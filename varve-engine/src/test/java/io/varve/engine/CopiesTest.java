@@ -453,7 +453,7 @@ class CopiesTest {
     Keep what = Keep.parse(keep);
     ScheduleSubject pool = bed.varve.schedules().subject(subject);
     bed.varve.schedules().set(new Schedule(pool, what, Cadence.of(what), 100, false));
-    bed.varve.schedules().run(null, false, _ -> {});
+    bed.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
   }
 
   @Test

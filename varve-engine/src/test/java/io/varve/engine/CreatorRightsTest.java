@@ -62,7 +62,7 @@ class CreatorRightsTest {
 
   private List<UpkeepEvent.Kind> upkeep() {
     List<UpkeepEvent.Kind> kinds = new ArrayList<>();
-    bed.varve.schedules().run(null, false, event -> kinds.add(event.kind()));
+    bed.varve.schedules().run(null, false, event -> kinds.add(event.kind()), Schedules.Hooks.NONE);
     return kinds;
   }
 

@@ -13,6 +13,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.QuorumProfile;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.LoopDevice;
 import java.io.IOException;
@@ -124,7 +125,8 @@ class DevicePoolTest {
     bed.varve.snapshots().create(at("db"), "s", SnapshotKindChoice.AUTO);
     reboot();
     assertRefused(ProblemCode.FOREIGN_FILE, () -> bed.varve.disks().path(at("db")));
-    assertRefused(ProblemCode.FOREIGN_FILE, () -> bed.varve.pools().rescan("lun"));
+    assertRefused(
+        ProblemCode.FOREIGN_FILE, () -> bed.varve.pools().rescan("lun", RescanSpec.REFUSE));
     assertRefused(ProblemCode.INVALID_REQUEST, () -> bed.varve.pools().rescan(first.path()));
     assertThat(doctor()).containsExactly(Kind.DEVICE_NAME);
     bed.varve.pools().rescan(link);

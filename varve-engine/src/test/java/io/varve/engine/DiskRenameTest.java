@@ -12,6 +12,7 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
@@ -91,7 +92,7 @@ final class DiskRenameTest {
     }
     requireRenamed(bed);
     assertThat(bed.read("new", BLOCK)).isEqualTo(7);
-    bed.varve.pools().collect(POOL);
+    bed.varve.pools().collect(POOL, false);
     assertThat(bed.folder.resolve("renamed")).isEmptyDirectory();
     inNewCatalog(this::requireRenamed);
   }
@@ -171,7 +172,7 @@ final class DiskRenameTest {
     }
     assertThat(disks().show(at("x/e")).problem()).isNull();
     assertThat(disks().rename(at("x/e"), "f").file()).isEqualTo(file);
-    bed.varve.pools().rescan("x");
+    bed.varve.pools().rescan("x", RescanSpec.REFUSE);
     assertThat(disks().list("x").stream().map(DiskView::name)).containsExactly("f");
     assertThat(bed.read("x/f@s", 0)).isEqualTo(5);
     assertThat(TestBed.files(place)).containsExactly(file);

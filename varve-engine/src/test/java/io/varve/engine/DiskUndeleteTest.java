@@ -105,7 +105,7 @@ final class DiskUndeleteTest {
     try (TestBed bed = bed(root)) {
       bed.varve.pools().setUndelete(POOL, DAY);
       bed.varve.disks().delete(at("d"), true);
-      bed.varve.pools().collect(POOL);
+      bed.varve.pools().collect(POOL, false);
       assertThat(bed.layerFiles()).hasSize(3);
       bed.varve.pools().collect(POOL, true);
       assertThat(bed.layerFiles()).isEmpty();

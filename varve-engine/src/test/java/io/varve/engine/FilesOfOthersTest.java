@@ -124,7 +124,7 @@ final class FilesOfOthersTest {
       if (bed.varve.snapshots().list(at("d")).size() > 1) {
         bed.varve.snapshots().delete(at("d@s2"));
       }
-      bed.varve.pools().collect(POOL);
+      bed.varve.pools().collect(POOL, false);
       bed.varve.pools().compact(POOL, false);
       bed.runJobs();
       assertThat(snapshot).exists();
@@ -132,7 +132,7 @@ final class FilesOfOthersTest {
       Files.delete(mine);
       assertThat(ailments()).containsExactly(Kind.UNREAD);
     }
-    bed.varve.pools().collect(POOL);
+    bed.varve.pools().collect(POOL, false);
     assertThat(snapshot).doesNotExist();
     assertThat(ailments()).isEmpty();
   }

@@ -12,6 +12,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -144,7 +145,7 @@ final class FlattenTest {
       assertThat(bed.varve.disks().show(at("c")).depth()).isEqualTo(2);
       assertThat(bed.varve.disks().show(at("c")).clonedFrom()).isNull();
       assertThat(bed.varve.disks().show(at("grandchild")).clonedFrom()).isEqualTo("c@own");
-      assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
       bed.varve.disks().delete(at("other"), true);
       bed.varve.disks().delete(at("d"), true);
       before.keySet().removeIf(source -> source.startsWith("d") || source.equals("other"));
@@ -178,7 +179,7 @@ final class FlattenTest {
       assertThat(job.state()).as("%s", job).isEqualTo(JobState.DONE);
       assertThat(bed.varve.disks().show(at("grandchild")).depth()).isEqualTo(1);
       requireSame(bed, before);
-      assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     }
   }
 
@@ -233,7 +234,7 @@ final class FlattenTest {
         assertThat(job.state()).as("%s, cut before step %s", job, cut).isEqualTo(JobState.DONE);
         requireSame(bed, before);
         assertThat(bed.varve.disks().show(at("c")).depth()).isEqualTo(2);
-        assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+        assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
       }
     }
     throw new AssertionError("it never came to its end");
@@ -278,7 +279,7 @@ final class FlattenTest {
       names[i] = "n" + i;
     }
     Map<String, byte[]> before = contents(bed, names);
-    assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     requireSame(bed, before);
   }
 }

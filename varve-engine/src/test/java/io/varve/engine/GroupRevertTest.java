@@ -278,12 +278,12 @@ class GroupRevertTest {
     bed.passes(Duration.ofHours(2));
 
     List<UpkeepEvent> events = new ArrayList<>();
-    bed.varve.schedules().run(null, false, events::add);
+    bed.varve.schedules().run(null, false, events::add, Schedules.Hooks.NONE);
 
     assertThat(events).noneMatch(event -> event.snapshots().contains("s"));
     revert(bed.varve);
     assertComplete();
-    bed.varve.schedules().run(null, false, events::add);
+    bed.varve.schedules().run(null, false, events::add, Schedules.Hooks.NONE);
     assertThat(bed.varve.snapshots().list(at("db"))).hasSize(1);
   }
 

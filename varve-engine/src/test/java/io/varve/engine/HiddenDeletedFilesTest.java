@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.model.AdoptSpec;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.image.BackingReference;
 import io.varve.image.qcow2.Qcow2Create;
@@ -52,7 +53,7 @@ final class HiddenDeletedFilesTest {
     copyActiveLayerTo(name);
     Files.createFile(bed.folder.resolve(name));
     assertThat(bed.varve.upkeep().doctor("p", new DoctorSpec(false, true)).ailments()).isEmpty();
-    assertThat(bed.varve.pools().rescan("p").findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan("p", RescanSpec.REFUSE).findings()).isEmpty();
     bed.varve.disks().delete(at("d"), true);
     bed.runJobs();
     assertThat(bed.layerFiles()).noneMatch(file -> file.toString().endsWith(".qcow2"));

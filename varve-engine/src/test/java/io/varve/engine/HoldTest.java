@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.HoldView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
@@ -92,7 +93,7 @@ final class HoldTest {
   void aRescanBringsBackHoldsAndNames() {
     snapshots().hold(at("d@s"), "ann", "audit");
     snapshots().rename(at("d@s"), "kept");
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(snapshots().holds(at("d")).getFirst().holder()).isEqualTo("ann");
     bed.varve.pools().forget(POOL, true);
     bed.varve.pools().rescan(bed.folder);
@@ -108,7 +109,7 @@ final class HoldTest {
   void aHoldOutlivesTheBooks() throws IOException {
     snapshots().hold(at("d@s"), "ann", "audit");
     Files.delete(bed.books());
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(snapshots().holds(at("d"))).extracting(HoldView::snapshot).containsExactly("p/d@s");
   }
 

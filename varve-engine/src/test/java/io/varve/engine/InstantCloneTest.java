@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.InstantClone;
 import io.varve.engine.model.JobState;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
@@ -41,7 +42,7 @@ final class InstantCloneTest {
     assertThat(bed.read("c", 0)).isEqualTo(1);
     assertThat(bed.read("c", BLOCK)).isEqualTo(3);
     assertThat(bed.read("d", 0)).isEqualTo(2);
-    assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     assertThat(bed.varve.upkeep().doctor(POOL, new DoctorSpec(false, true)).ailments()).isEmpty();
   }
 
@@ -133,9 +134,11 @@ final class InstantCloneTest {
     try (TestBed bed = bed(root)) {
       UUID job = bed.varve.clones().instant(at("d"), "c").job();
       bed.varve.disks().delete(at("c"), true, Duration.ofHours(1));
-      assertThat(bed.varve.jobs().await(job.toString()).state()).isEqualTo(JobState.BLOCKED);
+      assertThat(bed.varve.jobs().await(List.of(job.toString())).getFirst().state())
+          .isEqualTo(JobState.BLOCKED);
       bed.varve.disks().undelete(at("c"), null);
-      assertThat(bed.varve.jobs().await(job.toString()).state()).isEqualTo(JobState.DONE);
+      assertThat(bed.varve.jobs().await(List.of(job.toString())).getFirst().state())
+          .isEqualTo(JobState.DONE);
       assertThat(snapshots(bed)).isEmpty();
       assertThat(bed.read("c", 0)).isEqualTo(1);
     }

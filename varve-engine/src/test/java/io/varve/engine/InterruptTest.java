@@ -12,6 +12,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.UUID;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
@@ -69,7 +70,7 @@ final class InterruptTest {
   @Test
   void endsAJobBetweenTwoStepsAndTheNextRunGoesOn() {
     UUID job = bed.varve.snapshots().delete(at("d@s2")).jobs().getFirst();
-    assertEnds(() -> bed.varve.jobs().await(job.toString()));
+    assertEnds(() -> bed.varve.jobs().await(List.of(job.toString())).getFirst());
     assertThat(bed.varve.jobs().show(job.toString()).state().ready()).isTrue();
     assertThat(bed.runJobs()).singleElement().matches(each -> each.state().ended());
     assertThat(bed.read("d@s1", 0)).isEqualTo(1);

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.model.HostIo;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -171,7 +172,7 @@ final class KeptReadsTest {
       assertThat(bed.readAll("c")).isEqualTo(expected);
       assertThat(bed.varve.jobs().run(job.toString()).state()).isEqualTo(JobState.DONE);
       assertThat(bed.readAll("c")).isEqualTo(expected);
-      assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     }
   }
 

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -63,7 +64,7 @@ final class LockTest {
       assertBusy(() -> bed.varve.snapshots().delete(at("d@s")));
       assertBusy(() -> bed.varve.snapshots().create(at("clone"), "x", SnapshotKindChoice.AUTO));
       assertBusy(() -> bed.read("d", 0));
-      assertBusy(() -> bed.varve.pools().rescan(POOL));
+      assertBusy(() -> bed.varve.pools().rescan(POOL, RescanSpec.REFUSE));
       bed.varve.snapshots().create(at("other"), "o", SnapshotKindChoice.AUTO);
       bed.varve.disks().create(POOL, "new", DiskSpec.of(MIB));
       assertThat(bed.tree("d")).hasSize(3);

@@ -13,6 +13,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -116,7 +117,7 @@ class LostTransactionsTest {
       }
     }
     try (Varve varve = open(bed.config)) {
-      varve.pools().rescan(POOL);
+      varve.pools().rescan(POOL, RescanSpec.REFUSE);
     }
     warnings.clear();
     try (Varve varve = open(bed.config)) {

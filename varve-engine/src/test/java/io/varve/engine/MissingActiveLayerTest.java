@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -39,7 +40,7 @@ class MissingActiveLayerTest {
     bed.write("d", 0, 4, BLOCK);
     active = bed.varve.disks().path(at("d"));
     Files.move(active, root.resolve("away"));
-    bed.warningTo(warnings).pools().rescan("p");
+    bed.warningTo(warnings).pools().rescan("p", RescanSpec.REFUSE);
   }
 
   @AfterEach
@@ -59,7 +60,7 @@ class MissingActiveLayerTest {
         .hasMessageContaining("the active layer of disk 'd' is missing");
 
     Files.move(root.resolve("away"), active);
-    bed.varve.pools().rescan("p");
+    bed.varve.pools().rescan("p", RescanSpec.REFUSE);
     bed.varve.snapshots().delete(at("d@s3"));
     bed.runJobs();
 

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.view.Internals;
@@ -177,7 +178,9 @@ final class MixedAgesModelTest {
         log.add(command);
         RescanChoices.run(varve, command);
         assertThat(layerFiles(pool)).as(history()).isEqualTo(files);
-        assertThat(RescanChoices.of(() -> varve.pools().rescan(POOL))).as(history()).isEmpty();
+        assertThat(RescanChoices.of(() -> varve.pools().rescan(POOL, RescanSpec.REFUSE)))
+            .as(history())
+            .isEmpty();
         if (command.contains("--accept")) {
           return;
         }

@@ -228,7 +228,7 @@ final class MixedAgesTest {
     bed.write("late", needsFreedBlock ? BLOCK : 0, 9, BLOCK);
     Path file = bed.varve.disks().path(at("late"));
     Path away = Files.move(file, root.resolve("away"));
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     compactTemplate();
     Files.move(away, file);
 
@@ -251,7 +251,7 @@ final class MixedAgesTest {
     bed.varve.clones().fast(at("d@base"), "late");
     Path file = bed.varve.disks().path(at("late"));
     Path away = Files.move(file, root.resolve("away"));
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     compactTemplate();
     for (Path checksums : TestBed.files(bed.folder.resolve("checksums"))) {
       Files.delete(checksums);
@@ -330,7 +330,7 @@ final class MixedAgesTest {
       Files.setLastModifiedTime(place, time);
     }
 
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     bed.runJobs();
 
     assertThat(bed.layerFiles()).hasSize(1);

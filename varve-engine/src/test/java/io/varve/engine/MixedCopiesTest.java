@@ -11,6 +11,7 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.testkit.SeededTest;
@@ -119,7 +120,7 @@ final class MixedCopiesTest {
 
       assertThatThrownBy(() -> bed.varve.disks().delete(at("d"), true, Duration.ZERO))
           .isInstanceOf(BusyException.class);
-      bed.varve.pools().rescan(POOL);
+      bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
       assertThat(bed.read("c", 0)).isEqualTo(1);
     }
   }

@@ -12,6 +12,7 @@ import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -72,7 +73,7 @@ class OldCatalogTest {
         .isThrownBy(() -> old.disks().delete(at("golden"), true))
         .satisfies(e -> assertThat(e.cure()).contains("varve pool rescan " + POOL));
 
-    old.pools().rescan(POOL);
+    old.pools().rescan(POOL, RescanSpec.REFUSE);
     old.disks().delete(at("golden"), true);
     requireWhole();
   }
@@ -84,7 +85,7 @@ class OldCatalogTest {
     List<JobView> jobs = old.jobs().runAll(null);
 
     assertThat(jobs).extracting(JobView::state).doesNotContain(JobState.DONE);
-    old.pools().rescan(POOL);
+    old.pools().rescan(POOL, RescanSpec.REFUSE);
     requireWhole();
   }
 

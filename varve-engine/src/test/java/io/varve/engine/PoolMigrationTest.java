@@ -18,6 +18,7 @@ import io.varve.engine.internal.store.row.FieldReader;
 import io.varve.engine.internal.store.row.RowType;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
@@ -202,7 +203,7 @@ class PoolMigrationTest {
               () -> varve.data().open(at("d"), true),
               () -> varve.pools().addHost(POOL, "h"),
               () -> varve.pools().setExtendedL2(POOL, false),
-              () -> varve.pools().rescan(POOL))) {
+              () -> varve.pools().rescan(POOL, RescanSpec.REFUSE))) {
         assertThatExceptionOfType(BusyException.class)
             .isThrownBy(change::run)
             .withMessageContaining(reason);
@@ -238,7 +239,7 @@ class PoolMigrationTest {
   void aRescanMigratesAPoolWhoseOldLogIsLost() throws IOException {
     Files.delete(bed.books());
     try (Varve varve = bed.again(StepHook.NONE)) {
-      assertThat(varve.pools().rescan(POOL).disks()).isEqualTo(1);
+      assertThat(varve.pools().rescan(POOL, RescanSpec.REFUSE).disks()).isEqualTo(1);
       varve.snapshots().create(at("d"), "s", SnapshotKindChoice.AUTO);
     }
     assertThat(PoolFile.read(bed.folder).isCurrent()).isTrue();

@@ -109,7 +109,8 @@ final class PoolTest {
     assertThat(bed.tree("d")).containsExactly("s<-", "inner<s", "*p/d<inner");
     bed.varve.snapshots().delete(at("d@s"));
     assertThat(bed.runJobs()).allMatch(job -> job.state() == JobState.BLOCKED).hasSize(1);
-    assertThat(bed.varve.pools().collect(POOL).notes().toString()).contains("compute snapshots");
+    assertThat(bed.varve.pools().collect(POOL, false).notes().toString())
+        .contains("compute snapshots");
     assertThat(bed.read("d@inner", 0)).isZero();
     List<String> jobs = bed.varve.jobs().list(POOL, false).stream().map(j -> "" + j.id()).toList();
     assertThat(bed.varve.jobs().await(jobs)).allMatch(job -> job.state() == JobState.BLOCKED);

@@ -12,6 +12,7 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PromoteOutcome;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.storage.FileAccess;
@@ -102,7 +103,7 @@ final class PromoteTest {
       assertThat(other.varve.pools().rescan(bed.folder).findings().toString())
           .contains("the promotion of clone 'c' was interrupted");
       requireSwapped(other);
-      assertThat(other.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(other.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
       DoctorSpec deep = new DoctorSpec(false, true);
       assertThat(other.varve.upkeep().doctor(POOL, deep).ailments()).isEmpty();
     }
@@ -175,7 +176,7 @@ final class PromoteTest {
           .hasMessageContaining(filled.name());
     }
     assertThat(snapshots(bed, "d")).containsExactly("s1", "s2", "s3");
-    assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     assertThat(snapshots(bed, "d")).containsExactly("s1", "s2", "s3");
   }
 

@@ -57,7 +57,7 @@ final class ReadersOfDeletedSnapshotsTest {
       }
     }
     assertThat(bed.read("d", BLOCK)).isEqualTo(2);
-    bed.varve.pools().collect("p");
+    bed.varve.pools().collect("p", false);
     bed.varve.jobs().runAll(null);
     assertThat(bed.layerFiles()).as("then the merge is done").hasSize(1);
     assertThat(bed.read("d", 0)).isEqualTo(1);
@@ -83,7 +83,7 @@ final class ReadersOfDeletedSnapshotsTest {
       }
     }
     assertThat(other.jobs().runAll(null)).allMatch(job -> job.state() == JobState.DONE);
-    bed.varve.pools().collect("p");
+    bed.varve.pools().collect("p", false);
     bed.varve.jobs().runAll(null);
     assertThat(bed.layerFiles()).as("then the merge is done").hasSize(1);
     assertThat(bed.read("d", 5 * BLOCK)).isEqualTo(3);

@@ -10,6 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
+import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.model.ApplySpec;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.DiskSpec;
@@ -19,6 +21,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
@@ -361,14 +364,14 @@ final class RecoveryIT {
         requireSame(bed, before, seen);
         finishJobs(bed);
         requireSame(bed, before, seen);
-        requireWhole(bed, catalog, seen);
+        requireWhole(bed, seen);
       }
     }
     if (how == Cut.CRASH_WITHOUT_CATALOG) {
       try (TestBed bed = new TestBed(own, new MemoryCatalog(), StepHook.NONE)) {
         bed.varve.pools().rescan(bed.folder);
         requireSame(bed, before, seen);
-        bed.varve.pools().collect(POOL);
+        bed.varve.pools().collect(POOL, false);
         requireSame(bed, before, seen);
       }
     }
@@ -435,7 +438,7 @@ final class RecoveryIT {
   }
 
   /// Uses every disk, which makes the journal mend it, and looks for leftovers.
-  private static void requireWhole(TestBed bed, Catalog catalog, List<String> seen) {
+  private static void requireWhole(TestBed bed, List<String> seen) {
     for (io.varve.engine.model.PoolView pool : bed.varve.pools().list()) {
       bed.varve.disks().create(pool.name(), "wake-up", DiskSpec.of(MIB));
       bed.varve.disks().list(pool.name()).forEach(disk -> use(bed, disk));
@@ -448,8 +451,9 @@ final class RecoveryIT {
         bed.write(disk.address(), 0, 77, 512);
         assertThat(bed.read(disk.address(), 0)).isEqualTo(77);
       }
-      List<LayerRow> rows = catalog.inTransaction(tx -> tx.layersOfPool(pool.id()));
-      assertThat(catalog.<Integer>inTransaction(tx -> tx.intents(pool.id()).size()))
+      Context context = MetadataLogs.context(bed.config);
+      List<LayerRow> rows = context.read(tx -> tx.layersOfPool(pool.id()));
+      assertThat(context.<Integer>read(tx -> tx.intents(pool.id()).size()))
           .as("journal after %s", seen)
           .isZero();
       if (pool.kind() == io.varve.engine.model.PoolKind.VIRTUAL) {
@@ -457,7 +461,9 @@ final class RecoveryIT {
             .as("files after %s", seen)
             .containsExactlyInAnyOrderElementsOf(rows.stream().map(LayerRow::file).toList());
         requireFrozen(bed, rows);
-        assertThat(bed.varve.pools().rescan(pool.name()).findings()).as("%s", seen).isEmpty();
+        assertThat(bed.varve.pools().rescan(pool.name(), RescanSpec.REFUSE).findings())
+            .as("%s", seen)
+            .isEmpty();
       }
     }
   }

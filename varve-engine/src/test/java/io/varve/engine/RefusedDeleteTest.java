@@ -8,6 +8,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -48,7 +49,7 @@ final class RefusedDeleteTest {
     assertThatThrownBy(() -> bed.varve.disks().delete(at("d"), true, grace))
         .isInstanceOf(VarveException.class);
     Files.move(away, file);
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.read("d", 0)).isEqualTo(9);
     for (int i = 0; i < NAMES.size(); i++) {
       assertThat(bed.read("d@" + NAMES.get(i), 0)).isEqualTo(i + 1);
@@ -75,7 +76,7 @@ final class RefusedDeleteTest {
     Files.write(bed.books(), old);
     assertThatThrownBy(() -> bed.varve.disks().delete(at("d"), true, Duration.ofDays(1)))
         .isInstanceOf(VarveException.class);
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.read("d", 0)).isEqualTo(9);
     assertThat(bed.read("d@s1", 0)).isEqualTo(1);
     assertThat(bed.read("d@s3", 0)).isEqualTo(3);
@@ -89,7 +90,7 @@ final class RefusedDeleteTest {
     Files.write(bed.books(), old);
     assertThatThrownBy(() -> bed.varve.disks().delete(at("d"), true, Duration.ofDays(1)))
         .isInstanceOf(VarveException.class);
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     for (int i = 0; i < NAMES.size(); i++) {
       assertThat(bed.read("d@" + NAMES.get(i), 0)).isEqualTo(i + 1);
     }

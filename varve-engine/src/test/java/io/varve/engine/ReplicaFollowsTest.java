@@ -120,7 +120,7 @@ class ReplicaFollowsTest {
     Keep one = Keep.parse("1");
     Schedules schedules = there.varve.schedules();
     schedules.set(new Schedule(schedules.subject("pool:p"), one, Cadence.of(one), 100, false));
-    schedules.run(null, false, _ -> {});
+    schedules.run(null, false, _ -> {}, Schedules.Hooks.NONE);
     assertThat(there.read("a@" + old, 0)).isEqualTo(3);
   }
 

@@ -105,7 +105,7 @@ class ReplicationDecisionsTest {
   private String offloadedHour(int value) {
     here.passes(Duration.ofHours(1));
     here.write("a", 0, value, 512);
-    here.varve.schedules().run(null, false, _ -> {});
+    here.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
     return link.sendAll("vm:shop", Copies.Snapshotting.NEVER).sent().getFirst().snapshot();
   }
 
@@ -128,7 +128,7 @@ class ReplicationDecisionsTest {
       offloadedHour(5);
       assertThat(losses()).isEmpty();
 
-      here.varve.schedules().run(null, false, _ -> {});
+      here.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
       assertThat(here.varve.snapshots().list(at("a")))
           .extracting(SnapshotView::name)
           .doesNotContain(retained);

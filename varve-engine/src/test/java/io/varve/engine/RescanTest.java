@@ -18,6 +18,7 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
 import io.varve.engine.model.RescanReport.Finding;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
@@ -114,13 +115,13 @@ final class RescanTest {
     List<String> before = bed.tree("e");
     Path away = Files.move(file, root.resolve("away"));
 
-    assertThat(bed.varve.pools().rescan("p").findings()).hasSize(2);
-    bed.varve.pools().collect("p");
+    assertThat(bed.varve.pools().rescan("p", RescanSpec.REFUSE).findings()).hasSize(2);
+    bed.varve.pools().collect("p", false);
     Files.move(away, file);
 
     assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments()).isEmpty();
     assertThat(bed.tree("e")).isEqualTo(before);
-    bed.varve.pools().collect("p");
+    bed.varve.pools().collect("p", false);
     for (String disk : List.of("e", "clone")) {
       assertThat(List.of(bed.read(disk, 0), bed.read(disk, BLOCK))).containsExactly(5, 6);
     }
@@ -129,7 +130,7 @@ final class RescanTest {
   @Test
   void aLostBackingFileIsForgottenWithItsDisk() throws IOException {
     Files.delete(bed.varve.snapshots().show(at("c1@inside")).file());
-    bed.varve.pools().rescan("p");
+    bed.varve.pools().rescan("p", RescanSpec.REFUSE);
     bed.varve.disks().delete(at("c1"), true, Duration.ZERO);
     assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments()).isEmpty();
   }
@@ -142,7 +143,7 @@ final class RescanTest {
     Path file = bed.varve.snapshots().show(at("d@s2")).file();
     bed.varve.snapshots().delete(List.of(at("d@s2")), Duration.ZERO);
     Files.delete(file);
-    bed.varve.pools().rescan("p");
+    bed.varve.pools().rescan("p", RescanSpec.REFUSE);
 
     assertThat(bed.varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments())
         .hasSize(2)
@@ -158,13 +159,13 @@ final class RescanTest {
     snapshot("c2", "later");
     Files.write(bed.books(), old);
     Path away = Files.move(file, root.resolve("away"));
-    bed.varve.pools().rescan("p");
+    bed.varve.pools().rescan("p", RescanSpec.REFUSE);
     for (String disk : List.of("c1", "d")) {
       bed.varve.disks().delete(at(disk), true, Duration.ZERO);
     }
 
     Files.move(away, file);
-    assertThat(bed.varve.pools().rescan("p").findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan("p", RescanSpec.REFUSE).findings()).isEmpty();
     assertThat(bed.read("c2@later", 0)).isEqualTo(1);
   }
 
@@ -174,7 +175,7 @@ final class RescanTest {
     Files.delete(bed.varve.snapshots().show(at("d@s2")).file());
     List<String> warnings = new ArrayList<>();
     try (Varve varve = bed.warningTo(warnings)) {
-      varve.pools().rescan("p");
+      varve.pools().rescan("p", RescanSpec.REFUSE);
     }
     assertThat(warnings).singleElement().asString().contains("c2", "d@s2").doesNotContain("c1");
   }
@@ -184,13 +185,13 @@ final class RescanTest {
   void aDroppedFileReturnsWhileItsBackingFileIsIntact(boolean retired) throws IOException {
     Path file = bed.varve.disks().path(at("c2"));
     Path away = Files.move(file, root.resolve("away"));
-    bed.varve.pools().rescan("p");
+    bed.varve.pools().rescan("p", RescanSpec.REFUSE);
     if (retired) {
       bed.varve.snapshots().delete(List.of(at("d@s1")), Duration.ZERO);
     }
 
     Files.move(away, file);
-    assertThat(bed.varve.pools().rescan("p").disks()).isEqualTo(3);
+    assertThat(bed.varve.pools().rescan("p", RescanSpec.REFUSE).disks()).isEqualTo(3);
     assertThat(bed.read("c2", 0)).isEqualTo(1);
   }
 
@@ -200,7 +201,7 @@ final class RescanTest {
     Files.delete(bed.varve.disks().path(at("d")));
     List<String> warnings = new ArrayList<>();
     try (Varve varve = bed.warningTo(warnings)) {
-      assertThat(varve.pools().rescan("p").disks()).isEqualTo(2);
+      assertThat(varve.pools().rescan("p", RescanSpec.REFUSE).disks()).isEqualTo(2);
     }
     assertThat(warnings).singleElement().asString().contains("missing: d.");
   }
@@ -225,7 +226,7 @@ final class RescanTest {
           bed.varve.snapshots().delete(List.of(DiskAddress.parse(words.get(2))), grace);
       case "disk delete" -> bed.varve.disks().delete(DiskAddress.parse(words.get(2)), true, grace);
       case "pool collect" -> bed.varve.pools().collect("p", words.contains("--now"));
-      case "pool rescan" -> bed.varve.pools().rescan("p");
+      case "pool rescan" -> bed.varve.pools().rescan("p", RescanSpec.REFUSE);
       default -> throw new AssertionError(cure);
     }
   }
@@ -278,7 +279,7 @@ final class RescanTest {
     Path copy = copies.resolve("db.qcow2");
     Files.copy(bed.varve.disks().show(at("san/db")).file(), copy);
     bed.varve.pools().create(PoolSpec.external("usb", copies));
-    RescanReport report = bed.varve.pools().rescan("usb");
+    RescanReport report = bed.varve.pools().rescan("usb", RescanSpec.REFUSE);
     assertThat(report.disks()).isZero();
     assertThat(report.findings())
         .singleElement()
@@ -287,13 +288,13 @@ final class RescanTest {
           assertThat(found.cure()).contains("varve disk register usb/NAME " + copy);
         });
     bed.varve.disks().register("usb", "db", copy);
-    assertThat(bed.varve.pools().rescan("usb").disks()).isEqualTo(1);
+    assertThat(bed.varve.pools().rescan("usb", RescanSpec.REFUSE).disks()).isEqualTo(1);
   }
 
   @Test
   void isTheSameTwice() {
     loseTheCatalog();
-    RescanReport again = bed.varve.pools().rescan(POOL);
+    RescanReport again = bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(again.findings()).isEmpty();
     assertThat(again.disks()).isEqualTo(3);
   }
@@ -301,7 +302,7 @@ final class RescanTest {
   @Test
   void keepsCountersOfDisksThatAreStillThere() {
     long before = bed.varve.data().io(at("d")).guest().writeBytes();
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.varve.data().io(at("d")).guest().writeBytes()).isEqualTo(before).isPositive();
   }
 
@@ -330,7 +331,7 @@ final class RescanTest {
     assertThat(report.findings()).extracting(Finding::problem).anyMatch(p -> p.contains("missing"));
     assertThat(bed.varve.disks().show(at("d")).problem()).contains("missing");
     Files.move(away, base);
-    assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     assertThat(bed.read("d", 0)).isEqualTo(1);
   }
 
@@ -464,7 +465,7 @@ final class RescanTest {
     }
     bed.varve.snapshots().delete(at("d@two"));
     int before = bed.layerFiles().size();
-    bed.varve.pools().rescan("p");
+    bed.varve.pools().rescan("p", RescanSpec.REFUSE);
 
     assertThat(bed.runJobs()).extracting(JobView::state).containsExactly(JobState.DONE);
     assertThat(bed.layerFiles()).hasSize(before - 1);

@@ -7,6 +7,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -79,7 +80,7 @@ final class RestoredBooksTest {
 
     assertThat(bed.read("d@third", 0)).isEqualTo(1);
     assertThat(bed.varve.jobs().list(POOL, false).getFirst().reason()).contains("pool rescan");
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     delete(bed, "d@second");
     assertThat(bed.layerFiles()).hasSize(2);
     assertThat(bed.read("d@third", 0)).isEqualTo(1);
@@ -98,7 +99,7 @@ final class RestoredBooksTest {
     assertThatExceptionOfType(BusyException.class)
         .isThrownBy(() -> bed.varve.disks().delete(at("d"), true));
 
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.read("c", 0)).isEqualTo(1);
   }
 
@@ -120,7 +121,7 @@ final class RestoredBooksTest {
     bed.varve.pools().compact(POOL, false);
     bed.runJobs();
 
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.read("c", 0)).isEqualTo(1);
   }
 
@@ -137,7 +138,7 @@ final class RestoredBooksTest {
           .satisfies(e -> assertThat(e.cure()).contains("pool rescan"));
     }
 
-    RescanChoices.rescan(bed.varve, () -> bed.varve.pools().rescan(POOL));
+    RescanChoices.rescan(bed.varve, () -> bed.varve.pools().rescan(POOL, RescanSpec.REFUSE));
     assertThat(bed.read(state, 0)).isEqualTo(7);
   }
 
@@ -156,7 +157,7 @@ final class RestoredBooksTest {
 
     assertThat(own).exists();
     assertThat(Arrays.mismatch(Files.readAllBytes(own), before)).isEqualTo(-1);
-    RescanChoices.rescan(bed.varve, () -> bed.varve.pools().rescan(POOL));
+    RescanChoices.rescan(bed.varve, () -> bed.varve.pools().rescan(POOL, RescanSpec.REFUSE));
     assertThat(bed.read(state, 0)).isEqualTo(7);
   }
 
@@ -180,7 +181,7 @@ final class RestoredBooksTest {
     bed.varve.pools().collect(POOL, true);
     bed.runJobs();
 
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.read("d", 0)).isEqualTo(7);
     assertThat(bed.read("d@first", 0)).isEqualTo(1);
   }

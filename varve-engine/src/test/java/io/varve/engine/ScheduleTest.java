@@ -60,7 +60,7 @@ class ScheduleTest {
 
   private List<UpkeepEvent> upkeep() {
     List<UpkeepEvent> events = new ArrayList<>();
-    varve.schedules().run(null, false, events::add);
+    varve.schedules().run(null, false, events::add, Schedules.Hooks.NONE);
     assertThat(events).noneMatch(event -> event.kind() == Kind.FAILED);
     return events;
   }
@@ -297,7 +297,7 @@ class ScheduleTest {
     });
     List<UpkeepEvent> events = new ArrayList<>();
 
-    varve.schedules().run(null, false, events::add);
+    varve.schedules().run(null, false, events::add, Schedules.Hooks.NONE);
 
     assertThat(events)
         .extracting(event -> event.kind() + " " + event.subject())
@@ -327,7 +327,8 @@ class ScheduleTest {
                     throw new Died();
                   }
                 }));
-    assertThatThrownBy(() -> dying.schedules().run(null, false, _ -> {})).isInstanceOf(Died.class);
+    assertThatThrownBy(() -> dying.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE))
+        .isInstanceOf(Died.class);
     live(Duration.ofHours(3));
     assertThat(names("a")).hasSize(1);
   }
@@ -353,7 +354,7 @@ class ScheduleTest {
                       }
                     }));
         try {
-          dying.schedules().run(null, false, _ -> {});
+          dying.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
           died = false;
           // Otherwise the second home would skip the disk as unchanged.
           bed.write("a", 0, ++written, 512);
@@ -361,7 +362,13 @@ class ScheduleTest {
           assertThat(left).hasValue(-1);
         }
 
-        there.schedules().run(null, false, event -> assertThat(event.kind()).isEqualTo(Kind.TAKEN));
+        there
+            .schedules()
+            .run(
+                null,
+                false,
+                event -> assertThat(event.kind()).isEqualTo(Kind.TAKEN),
+                Schedules.Hooks.NONE);
 
         assertThat(names("a")).hasSize(cut + 1);
         assertThat(there.schedules().list().getFirst().snapshots()).isEqualTo(cut + 1);
@@ -428,7 +435,7 @@ class ScheduleTest {
     pass(Duration.ofHours(1));
     bed.write("a", 0, 7, 512);
     List<UpkeepEvent> events = new ArrayList<>();
-    varve.schedules().run("p", true, events::add);
+    varve.schedules().run("p", true, events::add, Schedules.Hooks.NONE);
     assertThat(events).extracting(UpkeepEvent::text).containsExactly("would take a snapshot");
     assertThat(names("a")).isEqualTo(before);
   }

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.image.BackingReference;
 import io.varve.image.LayerFormat;
@@ -78,7 +79,7 @@ class SharedPlaceTest {
     Path moved = Files.createDirectories(place.resolve("vm")).resolve("x.qcow2");
     Files.move(made, moved);
     bed.varve.disks().register("san", "x", moved);
-    bed.varve.pools().rescan("san");
+    bed.varve.pools().rescan("san", RescanSpec.REFUSE);
 
     assertThat(bed.read("san/x", 0)).isEqualTo(2);
   }

@@ -11,6 +11,7 @@ import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
@@ -142,7 +143,7 @@ class SnapshotRemarkTest {
     createDisks(external);
     bed.varve.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO, REMARK);
 
-    bed.varve.pools().rescan(TestBed.POOL);
+    bed.varve.pools().rescan(TestBed.POOL, RescanSpec.REFUSE);
     assertThat(remarks()).hasSize(1);
     assertEachSnapshotHasItsRemark();
 

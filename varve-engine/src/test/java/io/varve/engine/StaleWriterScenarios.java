@@ -12,6 +12,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmAdoptSpec;
@@ -276,7 +277,10 @@ final class StaleWriterScenarios {
     add(
         all,
         "rescan",
-        p -> p.merge(6, 1).crash("unlink", p.job()).then(v -> v.pools().rescan(POOL)));
+        p ->
+            p.merge(6, 1)
+                .crash("unlink", p.job())
+                .then(v -> v.pools().rescan(POOL, RescanSpec.REFUSE)));
     add(
         all,
         "doctor",

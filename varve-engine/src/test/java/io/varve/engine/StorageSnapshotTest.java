@@ -15,6 +15,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
@@ -245,7 +246,7 @@ final class StorageSnapshotTest {
       assertThat(waiting.state()).isEqualTo(JobState.WAITING);
       assertThat(waiting.reason()).contains("in use");
     }
-    assertThat(bed.varve.pools().collect(POOL).removed()).isEqualTo(1);
+    assertThat(bed.varve.pools().collect(POOL, false).removed()).isEqualTo(1);
     assertThat(bed.varve.jobs().list(POOL, false)).isEmpty();
     assertThat(bed.layerFiles()).hasSize(1);
   }
@@ -262,7 +263,7 @@ final class StorageSnapshotTest {
       assertThat(delete("d@s2").how()).isEqualTo(How.RETIRED);
       assertThat(bed.varve.snapshots().list(at("d"))).hasSize(1);
     }
-    assertThat(bed.varve.pools().collect(POOL).removed()).isEqualTo(1);
+    assertThat(bed.varve.pools().collect(POOL, false).removed()).isEqualTo(1);
     assertThat(bed.layerFiles()).hasSize(2);
   }
 
@@ -297,7 +298,7 @@ final class StorageSnapshotTest {
       assertThat(session.writable()).isFalse();
       assertThat(delete("d@s1").notes()).noneMatch(note -> note.contains("marked as retired"));
     }
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.varve.snapshots().list(at("d"))).hasSize(1);
     assertThat(bed.tree("d")).containsExactly("(retired)<-", "s2<(retired)", "*p/d<(retired)");
   }

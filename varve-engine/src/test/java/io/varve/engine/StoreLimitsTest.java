@@ -13,6 +13,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.StoreReserve;
 import io.varve.image.LayerFormat;
@@ -125,7 +126,7 @@ final class StoreLimitsTest {
       assertThat(bed.read("d", 0)).isEqualTo(1);
       assertThat(bed.read("c", 0)).isEqualTo(2);
       assertThat(bed.read("c", MIB)).isEqualTo(1);
-      assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
       QemuTools.require().check(clone.disk().file()).assertClean();
     }
   }
@@ -151,7 +152,7 @@ final class StoreLimitsTest {
       assertThat(bed.read("d", 0)).isEqualTo(1);
       bed.varve.pools().forget("x", true);
       bed.varve.pools().create(PoolSpec.external("x", device.path()));
-      assertThat(bed.varve.pools().rescan("x").disks()).isEqualTo(1);
+      assertThat(bed.varve.pools().rescan("x", RescanSpec.REFUSE).disks()).isEqualTo(1);
       assertThat(bed.read("d@s", 0)).isEqualTo(1);
       bed.varve.disks().delete(at("d"), true);
       assertThat(device.path()).exists();

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
@@ -90,7 +91,7 @@ final class SubclustersTest {
     bed.withDisk("d", MIB);
     snapshot("d", "s");
     assertThat(newestHasThem("d")).isFalse();
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(bed.varve.pools().show(POOL).extendedL2()).isFalse();
     assertThat(bed.varve.pools().setExtendedL2(POOL, true).extendedL2()).isTrue();
     snapshot("d", "t");

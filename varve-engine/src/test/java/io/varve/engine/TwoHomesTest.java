@@ -18,6 +18,7 @@ import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.QuorumProfile;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
@@ -255,7 +256,7 @@ class TwoHomesTest {
       for (Consumer<Varve> each :
           List.<Consumer<Varve>>of(
               varve -> varve.snapshots().delete(at("d@one")),
-              varve -> varve.pools().collect(POOL),
+              varve -> varve.pools().collect(POOL, false),
               varve -> varve.jobs().runAll(null))) {
         try {
           each.accept(late);
@@ -266,7 +267,7 @@ class TwoHomesTest {
       assertThatExceptionOfType(BusyException.class)
           .isThrownBy(() -> late.disks().delete(at("d"), true))
           .withMessageContaining("varve pool rescan p");
-      RescanChoices.rescan(late, () -> late.pools().rescan(POOL));
+      RescanChoices.rescan(late, () -> late.pools().rescan(POOL, RescanSpec.REFUSE));
     }
     assertThat(disks(bed.varve)).containsExactly("c", "d");
     assertThat(bed.read("c", BLOCK)).isEqualTo(2);

@@ -16,6 +16,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.PoolSpace;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.TimeSpan;
@@ -110,20 +111,21 @@ final class UndeleteTest {
   void aClockThatWasAheadForADayFreesNothing() {
     snapshots().delete(List.of(at("d@s2")), DAY);
     bed.passes(Duration.ofDays(700));
-    assertThat(bed.varve.pools().collect(POOL).notes()).anyMatch(note -> note.contains("--now"));
+    assertThat(bed.varve.pools().collect(POOL, false).notes())
+        .anyMatch(note -> note.contains("--now"));
     bed.passes(Duration.ofHours(20));
-    bed.varve.pools().collect(POOL);
+    bed.varve.pools().collect(POOL, false);
     bed.passes(Duration.ofHours(-700 * 24 - 20));
-    bed.varve.pools().collect(POOL);
+    bed.varve.pools().collect(POOL, false);
     snapshots().undelete(at("d@s2"), null);
     assertThat(bed.read("d@s2", 0)).isEqualTo(2);
 
     snapshots().delete(List.of(at("d@s2")), DAY);
     bed.passes(Duration.ofDays(700));
-    bed.varve.pools().collect(POOL);
+    bed.varve.pools().collect(POOL, false);
     assertThat(deleted(bed)).containsExactly("s2");
     bed.passes(DAY);
-    bed.varve.pools().collect(POOL);
+    bed.varve.pools().collect(POOL, false);
     assertThat(deleted(bed)).isEmpty();
   }
 
@@ -193,7 +195,7 @@ final class UndeleteTest {
     PoolSpace space = bed.varve.space().pool(POOL);
     assertThat(space.waitingBytes()).isEqualTo(2 * BLOCK);
     assertThat(space.deadBytes()).isZero();
-    bed.varve.pools().collect(POOL);
+    bed.varve.pools().collect(POOL, false);
     assertThat(bed.layerFiles()).hasSize(4);
     assertThat(bed.varve.pools().collect(POOL, true).freedBytes()).isGreaterThanOrEqualTo(BLOCK);
     assertThat(bed.layerFiles()).hasSize(2);
@@ -288,7 +290,7 @@ final class UndeleteTest {
     bed.varve.clones().flatten(at("c"));
     deleteWhile("flatten", "c@own");
     assertThat(bed.varve.upkeep().doctor(POOL, DoctorSpec.LOOK).ailments()).isEmpty();
-    bed.varve.pools().rescan(POOL);
+    bed.varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(snapshots().deleted(null)).extracting(DeletedView::name).contains("s2", "own");
   }
 

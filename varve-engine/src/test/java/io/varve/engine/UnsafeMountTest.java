@@ -8,6 +8,7 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.ScratchFileSystem;
 import java.io.IOException;
@@ -63,7 +64,7 @@ class UnsafeMountTest {
               () -> second.snapshots().hold(DISK.at("one"), "ann", ""),
               () -> second.data().open(DISK, true),
               () -> second.pools().addHost("main", "h2"),
-              () -> second.pools().rescan("main"))) {
+              () -> second.pools().rescan("main", RescanSpec.REFUSE))) {
         assertThatThrownBy(change::run)
             .isInstanceOf(RefusedException.class)
             .hasMessageContaining("varve pool remove-host main h1");

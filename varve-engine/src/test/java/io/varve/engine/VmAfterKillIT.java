@@ -258,7 +258,7 @@ final class VmAfterKillIT {
     for (Consumer<Varve> each :
         List.<Consumer<Varve>>of(
             v -> v.disks().list(null).forEach(disk -> v.disks().path(at(disk.address()))),
-            v -> v.pools().collect(POOL),
+            v -> v.pools().collect(POOL, false),
             v -> v.jobs().runAll(null),
             v -> v.upkeep().doctor(POOL, new DoctorSpec(true, false)))) {
       try {

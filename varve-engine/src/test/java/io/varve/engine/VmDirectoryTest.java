@@ -145,7 +145,7 @@ class VmDirectoryTest {
         .anyMatch(note -> note.contains("'shop'"));
     varve.relocations().moveVm("shop", "other", false, false);
     assertThat(scheduled()).contains("shop");
-    varve.schedules().run(null, false, _ -> {});
+    varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
     assertThat(varve.vms().show("shop").snapshots()).hasSize(1);
   }
 

@@ -144,7 +144,7 @@ class VmGroupsTest {
 
   private static List<UpkeepEvent.Kind> upkeep(Varve varve) {
     List<UpkeepEvent.Kind> kinds = new ArrayList<>();
-    varve.schedules().run(null, false, event -> kinds.add(event.kind()));
+    varve.schedules().run(null, false, event -> kinds.add(event.kind()), Schedules.Hooks.NONE);
     return kinds;
   }
 

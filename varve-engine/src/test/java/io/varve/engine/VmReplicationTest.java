@@ -107,7 +107,7 @@ class VmReplicationTest {
     for (String disk : List.of("disk:a", "disk:b")) {
       schedules.set(new Schedule(schedules.subject(disk), keep, Cadence.of(keep), 100, false));
     }
-    schedules.run(null, false, _ -> {});
+    schedules.run(null, false, _ -> {}, Schedules.Hooks.NONE);
     link.sendAll("vm:shop", Snapshotting.UNLESS_SCHEDULED);
     assertThat(position("b")).isEqualTo(position("a"));
     assertThat(here.varve.vms().show("shop").snapshots())

@@ -73,7 +73,7 @@ class VmRetentionTest {
 
   private List<UpkeepEvent> upkeep(boolean dryRun) {
     List<UpkeepEvent> events = new ArrayList<>();
-    varve.schedules().run(null, dryRun, events::add);
+    varve.schedules().run(null, dryRun, events::add, Schedules.Hooks.NONE);
     return events;
   }
 

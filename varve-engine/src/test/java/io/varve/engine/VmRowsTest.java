@@ -13,6 +13,7 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmDeleteSpec;
@@ -102,7 +103,7 @@ class VmRowsTest {
 
   private static List<UpkeepEvent> upkeep(TestBed home) {
     List<UpkeepEvent> events = new ArrayList<>();
-    home.varve.schedules().run(null, false, events::add);
+    home.varve.schedules().run(null, false, events::add, Schedules.Hooks.NONE);
     return events;
   }
 
@@ -330,8 +331,8 @@ class VmRowsTest {
     schedule(first.varve, "24h");
     vm.close();
 
-    first.varve.pools().rescan("p");
-    first.varve.pools().rescan("fast");
+    first.varve.pools().rescan("p", RescanSpec.REFUSE);
+    first.varve.pools().rescan("fast", RescanSpec.REFUSE);
 
     assertThat(disks(first, "shop")).containsExactly("fast/b", "p/a");
     assertThat(schedules(first)).containsExactly("VM shop 24h");

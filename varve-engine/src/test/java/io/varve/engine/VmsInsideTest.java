@@ -105,7 +105,10 @@ class VmsInsideTest {
       bed.varve
           .schedules()
           .run(
-              null, false, event -> assertThat(event.kind()).isNotEqualTo(UpkeepEvent.Kind.FAILED));
+              null,
+              false,
+              event -> assertThat(event.kind()).isNotEqualTo(UpkeepEvent.Kind.FAILED),
+              Schedules.Hooks.NONE);
       bed.passes(Duration.ofDays(1));
     }
     assertThat(names("a")).hasSize(1).isEqualTo(names("b"));
@@ -119,9 +122,9 @@ class VmsInsideTest {
     Instant soon = bed.config.clock().instant().plus(Duration.ofHours(1));
     bed.varve.snapshots().list(at("a")).forEach(each -> expire("a", each.name(), soon));
     bed.varve.snapshots().list(at("b")).forEach(each -> expire("b", each.name(), soon));
-    bed.varve.schedules().run(null, false, _ -> {});
+    bed.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
     bed.passes(Duration.ofHours(2));
-    bed.varve.schedules().run(null, false, _ -> {});
+    bed.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
     assertThat(names("a")).isEmpty();
     assertThat(names("b")).isEmpty();
   }

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.IntentRow;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Consistency;
@@ -15,6 +16,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
@@ -357,7 +359,7 @@ class VmsTest {
     vm.write("vda", 0, 9, BLOCK);
 
     List<UpkeepEvent> events = new ArrayList<>();
-    bed.varve.schedules().run(null, false, events::add);
+    bed.varve.schedules().run(null, false, events::add, Schedules.Hooks.NONE);
 
     assertThat(events).extracting(UpkeepEvent::kind).containsExactly(UpkeepEvent.Kind.TAKEN);
     assertThat(bed.varve.vms().show("shop").snapshots()).hasSize(2);
@@ -482,7 +484,7 @@ class VmsTest {
         .isTrue();
     bed.varve.disks().create(TestBed.POOL, "other", DiskSpec.of(BLOCK));
     vm.hang(true);
-    RescanReport report = bed.varve.pools().rescan(TestBed.POOL);
+    RescanReport report = bed.varve.pools().rescan(TestBed.POOL, RescanSpec.REFUSE);
 
     assertThat(report.findings())
         .hasSize(2)
@@ -490,7 +492,7 @@ class VmsTest {
         .allMatch(each -> each.cure().contains("monitor"));
     assertThat(bed.varve.disks().show(at("other")).problem()).isNull();
     vm.hang(false);
-    assertThat(bed.varve.pools().rescan(TestBed.POOL).findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan(TestBed.POOL, RescanSpec.REFUSE).findings()).isEmpty();
     assertThat(names("a")).containsExactly("one");
     assertThat(names("b")).containsExactly("one");
     assertThat(vm.told()).contains("let go of 0, thaw");
@@ -578,9 +580,8 @@ class VmsTest {
   }
 
   private Set<String> verbsUnderWay() {
-    return bed.config
-        .catalog()
-        .inTransaction(tx ->
+    return MetadataLogs.context(bed.config)
+        .read(tx ->
             tx.pools().stream()
                 .flatMap(pool -> tx.intents(pool.id()).stream())
                 .map(IntentRow::verb)

@@ -11,6 +11,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.Below;
@@ -83,7 +84,7 @@ final class WorkAfterCrashTest {
 
   private void requireHealthy() {
     assertThat(bed.varve.upkeep().doctor("p", new DoctorSpec(false, true)).ailments()).isEmpty();
-    assertThat(bed.varve.pools().rescan("p").findings()).isEmpty();
+    assertThat(bed.varve.pools().rescan("p", RescanSpec.REFUSE).findings()).isEmpty();
   }
 
   @Test
@@ -301,14 +302,14 @@ final class WorkAfterCrashTest {
       workAtOnce();
       if (booksLost) {
         Files.delete(bed.books());
-        bed.varve.pools().rescan("p");
+        bed.varve.pools().rescan("p", RescanSpec.REFUSE);
       }
 
       assertThat(bed.varve.disks().path(at("d"))).isEqualTo(file);
       assertThat(bed.read("d", MIB)).isEqualTo(7);
       assertThat(bed.read("d", 0)).isEqualTo(4);
       assertThat(bed.read("d", BLOCK)).isEqualTo(3);
-      bed.varve.pools().collect("p");
+      bed.varve.pools().collect("p", false);
       bed.runJobs();
       assertThat(bed.read("d", MIB)).isEqualTo(7);
       assertThat(bed.read("d", BLOCK)).isEqualTo(3);

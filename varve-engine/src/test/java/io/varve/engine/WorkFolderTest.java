@@ -16,6 +16,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.image.storage.LockMode;
 import io.varve.testkit.ScratchFileSystem;
@@ -184,7 +185,7 @@ class WorkFolderTest {
     try (TestBed bed = mergedWithTwoNames()) {
       bed.changeRows(
           tx -> tx.intents(tx.pools().getFirst().id()).forEach(row -> tx.deleteIntent(row.id())));
-      assertThat(bed.varve.pools().rescan(POOL).findings()).isEmpty();
+      assertThat(bed.varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
       assertMerged(bed);
     }
   }

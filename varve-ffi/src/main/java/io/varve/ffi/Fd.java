@@ -25,7 +25,6 @@ public final class Fd extends FdGuard implements Closeable {
   // Requests of ioctl(2), the same on x86_64 and aarch64.
   private static final long BLKSSZGET = 0x1268;
   private static final long BLKGETSIZE64 = 0x80081272L;
-  private static final long FICLONE = 0x40049409L;
   private static final long FICLONERANGE = 0x4020940dL;
 
   // Of fcntl(2), the same on both too.
@@ -467,12 +466,6 @@ public final class Fd extends FdGuard implements Closeable {
               long result = Kernel.ioctl(fd, BLKSSZGET, scratch.structAddress());
               return result < 0 ? result : size.getInt(0);
             });
-  }
-
-  /// Makes this file share all data of `from` (`FICLONE`).
-  public void cloneFrom(Fd from) throws IOException {
-    // FICLONE takes the descriptor itself where other requests take an address.
-    withBoth(from, other -> Kernel.ioctl(number, FICLONE, other), "ioctl");
   }
 
   /// Makes the range of this file share the data of a range of `from` (`FICLONERANGE`). Both must

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image;
 
-/// A byte position in the disk that a guest sees. Never mixed with a [HostOffset].
+/// A byte position in the disk that a guest sees.
 ///
 /// @param bytes from the start of the disk, not negative
 public record GuestOffset(long bytes) implements Comparable<GuestOffset> {

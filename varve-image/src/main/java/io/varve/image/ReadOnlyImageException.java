@@ -8,8 +8,4 @@ public final class ReadOnlyImageException extends ImageException {
   public ReadOnlyImageException(String message) {
     super(message);
   }
-
-  public ReadOnlyImageException(String message, Throwable cause) {
-    super(message, cause);
-  }
 }

@@ -96,16 +96,6 @@ public record ServerOptions(
         addresses, connections, queue, most, requestBytes, bufferBytes, tls, notices);
   }
 
-  public ServerOptions withRequestBytes(int most) {
-    return new ServerOptions(
-        addresses, connections, queue, handshake, most, bufferBytes, tls, notices);
-  }
-
-  public ServerOptions withBufferBytes(int most) {
-    return new ServerOptions(
-        addresses, connections, queue, handshake, requestBytes, most, tls, notices);
-  }
-
   /// Each client has to begin with TLS, and to show a certificate where the credentials ask for it.
   public ServerOptions withTls(NbdTls credentials) {
     return new ServerOptions(

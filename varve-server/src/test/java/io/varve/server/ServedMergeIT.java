@@ -206,7 +206,7 @@ class ServedMergeIT {
       assertThat(bed.verbs.jobs().list("p", true)).hasSize(2);
 
       write(a, "-P 2 0 4M");
-      bed.verbs.pools().collect("p");
+      bed.verbs.pools().collect("p", false);
       awaitNoJob();
       assertThat(spent()).isLessThan(7 * MIB);
       assertThat(depth("a")).isEqualTo(3);
@@ -246,7 +246,7 @@ class ServedMergeIT {
       for (boolean flushed : List.of(false, true)) {
         Path active = bed.verbs.disks().path(at("a"));
         int jobs = bed.verbs.jobs().list("p", true).size();
-        assertThat(bed.verbs.pools().collect("p").freedBytes()).isZero();
+        assertThat(bed.verbs.pools().collect("p", false).freedBytes()).isZero();
         assertThat(bed.verbs.jobs().list("p", true)).hasSize(jobs);
         assertThat(bed.verbs.disks().path(at("a"))).isEqualTo(active);
 
@@ -254,7 +254,7 @@ class ServedMergeIT {
         if (flushed) {
           client.run("flush");
         }
-        bed.verbs.pools().collect("p");
+        bed.verbs.pools().collect("p", false);
         awaitNoJob();
         assertThat(bed.verbs.disks().path(at("a"))).isNotEqualTo(active);
       }

@@ -37,24 +37,6 @@ public record Vm(
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Boolean direct) {
 
-  public Vm withStatus(VmStatus changed) {
-    return new Vm(
-        name,
-        address,
-        changed,
-        program,
-        disks,
-        snapshots,
-        excluded,
-        problem,
-        cure,
-        host,
-        id,
-        mirrored,
-        protection,
-        direct);
-  }
-
   public Vm withHost(@Nullable String other) {
     return new Vm(
         name,

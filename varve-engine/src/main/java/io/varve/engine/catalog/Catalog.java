@@ -2,7 +2,7 @@
 package io.varve.engine.catalog;
 
 /// Stores the list of pools, and the metadata and journal of images on external storage. A virtual
-/// pool has its own metadata log, of which the catalog only receives a copy.
+/// pool has its own metadata log.
 ///
 /// **Guarantees.** A transaction is atomic, isolated from others (also of other processes), and
 /// durable when [#inTransaction] returns. Updates use optimistic locking: if a row's version has
@@ -17,12 +17,6 @@ public interface Catalog extends AutoCloseable {
   ///
   /// @throws CatalogException if the catalog cannot be read or written
   <T> T inTransaction(Work<T> work);
-
-  /// True if the rows of virtual pools should be copied to this catalog as they change. Those pools
-  /// have their own metadata logs, and the engine relies on none of the copies.
-  default boolean takesCopies() {
-    return true;
-  }
 
   @Override
   void close();

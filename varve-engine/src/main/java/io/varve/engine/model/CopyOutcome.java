@@ -31,27 +31,4 @@ public record CopyOutcome(
     boolean upToDate,
     List<String> warnings,
     @Nullable String problem,
-    List<String> omitted) {
-  public CopyOutcome(
-      String disk,
-      @Nullable String copy,
-      @Nullable String base,
-      List<String> sent,
-      long sentBytes,
-      long resumedBytes,
-      List<UUID> jobs) {
-    this(
-        disk,
-        copy,
-        base,
-        sent,
-        sentBytes,
-        resumedBytes,
-        jobs,
-        sent.isEmpty() ? base : sent.getLast(),
-        false,
-        List.of(),
-        null,
-        List.of());
-  }
-}
+    List<String> omitted) {}

@@ -38,40 +38,6 @@ public record JobView(
     @Nullable Instant ended,
     @Nullable HeldOpen held) {
 
-  /// A job whose held space was not measured.
-  public JobView(
-      UUID id,
-      String pool,
-      String kind,
-      String subject,
-      JobState state,
-      long totalBytes,
-      long doneBytes,
-      long freedBytes,
-      long bytesPerSecond,
-      @Nullable JobWindow window,
-      @Nullable String reason,
-      Instant created,
-      @Nullable Instant started,
-      @Nullable Instant ended) {
-    this(
-        id,
-        pool,
-        kind,
-        subject,
-        state,
-        totalBytes,
-        doneBytes,
-        freedBytes,
-        bytesPerSecond,
-        window,
-        reason,
-        created,
-        started,
-        ended,
-        null);
-  }
-
   /// The decrease in the size of the pool's files: freed and held space together.
   public long deletedBytes() {
     return freedBytes + (held == null ? 0 : held.bytes());

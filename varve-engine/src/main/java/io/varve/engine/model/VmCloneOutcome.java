@@ -28,25 +28,4 @@ public record VmCloneOutcome(
     List<VmCloneChange> changes,
     Map<String, String> served,
     List<String> warnings,
-    boolean incomplete) {
-  public VmCloneOutcome(
-      String name,
-      @Nullable String address,
-      List<CloneOutcome> disks,
-      List<Path> files,
-      List<String> left,
-      List<VmCloneChange> changes,
-      Map<String, String> served,
-      List<String> warnings) {
-    this(name, address, disks, files, left, changes, served, warnings, false);
-  }
-
-  public VmCloneOutcome(
-      String name,
-      @Nullable String address,
-      List<CloneOutcome> disks,
-      List<Path> files,
-      List<String> left) {
-    this(name, address, disks, files, left, List.of(), Map.of(), List.of());
-  }
-}
+    boolean incomplete) {}

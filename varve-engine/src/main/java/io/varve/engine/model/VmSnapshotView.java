@@ -50,99 +50,6 @@ public record VmSnapshotView(
       @Nullable String program,
       @Nullable String problem,
       @Nullable String parent,
-      boolean current,
-      List<String> excluded,
-      List<String> detached,
-      @Nullable SnapshotKind kind,
-      List<String> group) {
-    this(
-        name,
-        created,
-        asked,
-        reached,
-        memoryBytes,
-        files,
-        program,
-        problem,
-        parent,
-        current,
-        excluded,
-        detached,
-        kind,
-        group,
-        Map.of());
-  }
-
-  public VmSnapshotView(
-      String name,
-      Instant created,
-      @Nullable Consistency asked,
-      @Nullable Consistency reached,
-      long memoryBytes,
-      List<String> files,
-      @Nullable String program,
-      @Nullable String problem,
-      @Nullable String parent,
-      boolean current,
-      List<String> excluded,
-      List<String> detached,
-      @Nullable SnapshotKind kind) {
-    this(
-        name,
-        created,
-        asked,
-        reached,
-        memoryBytes,
-        files,
-        program,
-        problem,
-        parent,
-        current,
-        excluded,
-        detached,
-        kind,
-        List.of());
-  }
-
-  public VmSnapshotView(
-      String name,
-      Instant created,
-      @Nullable Consistency asked,
-      @Nullable Consistency reached,
-      long memoryBytes,
-      List<String> files,
-      @Nullable String program,
-      @Nullable String problem,
-      @Nullable String parent,
-      boolean current,
-      List<String> excluded,
-      List<String> detached) {
-    this(
-        name,
-        created,
-        asked,
-        reached,
-        memoryBytes,
-        files,
-        program,
-        problem,
-        parent,
-        current,
-        excluded,
-        detached,
-        null);
-  }
-
-  public VmSnapshotView(
-      String name,
-      Instant created,
-      @Nullable Consistency asked,
-      @Nullable Consistency reached,
-      long memoryBytes,
-      List<String> files,
-      @Nullable String program,
-      @Nullable String problem,
-      @Nullable String parent,
       boolean current) {
     this(
         name,
@@ -156,7 +63,10 @@ public record VmSnapshotView(
         parent,
         current,
         List.of(),
-        List.of());
+        List.of(),
+        null,
+        List.of(),
+        Map.of());
   }
 
   /// Returns a copy with its position in the snapshot tree.

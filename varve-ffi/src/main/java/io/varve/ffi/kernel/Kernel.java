@@ -94,11 +94,6 @@ public final class Kernel {
     return GATE;
   }
 
-  /// True if calls go through the library of the launchers.
-  static boolean usesShim() {
-    return GATE instanceof ShimGate;
-  }
-
   // int openat(int dirfd, const char *path, int flags, mode_t mode);
   public static long open(long path, int flags, int mode) {
     return GATE.call(OPENAT, AT_FDCWD, path, flags, mode, 0, 0);

@@ -412,23 +412,16 @@ public final class Chain implements Closeable {
     }
   }
 
-  /// Notifies the chain that the frozen layer `gone` has been merged, up or down, into the adjacent
-  /// layer `into`. The disk's content is unchanged. Map entries for the two layers are rebuilt
-  /// lazily, page by page; all others are kept.
+  /// Notifies the chain that the frozen layers `gone` have been merged, up or down, into the
+  /// adjacent layer `into`. The disk's content is unchanged. They are removed atomically, because
+  /// the merged file is valid only on the backing file of the lowest one. Map entries for these
+  /// layers are rebuilt lazily, page by page; all others are kept.
   ///
   /// On return, the old descriptors are closed, so `gone` can be deleted, and reads in flight have
   /// completed or will be retried. `into` may be the active layer. If that is writable, the merge
   /// must have used this chain's instance of it.
   ///
   /// If this throws, the chain keeps reading from the files that it has open.
-  ///
-  /// @throws IllegalArgumentException if they are not neighbours in this chain
-  public void layerReplaced(Path gone, Path into) throws IOException {
-    layersReplaced(List.of(gone), into);
-  }
-
-  /// Like [#layerReplaced], for several layers that one merge combined. They are removed
-  /// atomically, because the merged file is valid only on the backing file of the lowest one.
   ///
   /// @param gone layers that are no longer in this chain are ignored
   /// @param into is reopened. If `gone` is empty, it is a backing file that a copy has replaced
@@ -438,7 +431,7 @@ public final class Chain implements Closeable {
   }
 
   /// Notifies the chain that a layer has been flattened: it holds all its data, and has no backing
-  /// file. The layers below it are closed on return, as by [#layerReplaced].
+  /// file. The layers below it are closed on return, as by [#layersReplaced].
   ///
   /// @throws IllegalArgumentException if it is not a layer of this chain
   public synchronized void standsAlone(Path file) throws IOException {
@@ -452,7 +445,7 @@ public final class Chain implements Closeable {
   }
 
   /// Opens and pins those of these files that are backing layers, so that reads continue while the
-  /// last step of a merge renames or unlinks them. Follow it with [#layerReplaced] or [#letClose].
+  /// last step of a merge renames or unlinks them. Follow it with [#layersReplaced] or [#letClose].
   public void keepOpen(Collection<Path> files) throws IOException {
     admitted(() -> layers.keepOpen(files));
   }

@@ -79,12 +79,6 @@ public interface OpenGate {
     };
   }
 
-  /// Refuses all backing files. Admits a VMDK extent only if its name has no path and, after
-  /// resolving symbolic links, it is within the VMDK's directory.
-  static OpenGate extentsBeside() {
-    return beside(Set.of());
-  }
-
   /// Like [#extentsBeside], and also admits the parents of VMDK, VHD and VHDX images (ESXi and
   /// Hyper-V snapshots) from the same directory. A parent's original directory is ignored; it is
   /// verified by its content ID instead.

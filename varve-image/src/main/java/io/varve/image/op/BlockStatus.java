@@ -37,18 +37,6 @@ public record BlockStatus(
     return start + length;
   }
 
-  /// True if both extents can be coalesced: their status is equal, and they are contiguous on the
-  /// host.
-  boolean continuedBy(BlockStatus next) {
-    return depth == next.depth
-        && present == next.present
-        && zero == next.zero
-        && data == next.data
-        && compressed == next.compressed
-        && host == next.host
-        && (offset < 0 ? next.offset < 0 : offset + length == next.offset);
-  }
-
   BlockStatus asZero() {
     return new BlockStatus(start, length, depth, present, true, data, compressed, offset, host);
   }

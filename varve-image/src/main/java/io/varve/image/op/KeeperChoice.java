@@ -120,25 +120,10 @@ public final class KeeperChoice {
   ///
   /// @param more the extra bytes of copying that are accepted to keep the top layer
   public int cheapest(long more) {
-    int best = cheapestFrom(0);
-    return moved[0] - moved[best] <= more ? 0 : best;
-  }
-
-  /// Like [#cheapest()], but chooses the top layer only if no other is possible.
-  public int cheapestBeneath() {
+    int best = 0;
     for (int i = 1; i < moved.length; i++) {
-      if (possible(i)) {
-        return cheapestFrom(i);
-      }
-    }
-    return 0;
-  }
-
-  private int cheapestFrom(int first) {
-    int best = first;
-    for (int i = first + 1; i < moved.length; i++) {
       best = possible(i) && moved[i] < moved[best] ? i : best;
     }
-    return best;
+    return moved[0] - moved[best] <= more ? 0 : best;
   }
 }

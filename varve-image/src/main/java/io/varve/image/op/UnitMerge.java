@@ -3,7 +3,6 @@ package io.varve.image.op;
 
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
-import io.varve.image.Layer;
 import io.varve.image.LayerExtent;
 import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.Chain;
@@ -23,17 +22,14 @@ public final class UnitMerge implements LayerMerge {
   private static final int PIECE = 1 << 20;
   private static final long ZERO_PIECE = 1 << 30;
 
-  private final MergedLayers<Layer> layers;
+  private final MergedLayers<Qcow2Layer> layers;
   private final Qcow2Layer target;
   private final LayersBelow below;
   private final long beneath;
   private final long unit;
   private final long size;
 
-  /// The layers whose dirty bitmaps the keeper inherits; empty if it keeps its own.
-  private final List<Qcow2Layer> withBitmaps;
-
-  private long zeroed;
+  private final List<Qcow2Layer> topFirst;
 
   private record Piece(long at, long length, boolean zero) {
     long end() {
@@ -41,15 +37,10 @@ public final class UnitMerge implements LayerMerge {
     }
   }
 
-  private UnitMerge(
-      Chain chain,
-      Qcow2Layer target,
-      List<Layer> topFirst,
-      long beneath,
-      List<Qcow2Layer> withBitmaps) {
-    this.withBitmaps = withBitmaps;
-    this.layers = new MergedLayers<>(topFirst);
-    this.target = target;
+  private UnitMerge(Chain chain, List<Qcow2Layer> topFirst, long beneath) {
+    this.topFirst = List.copyOf(topFirst);
+    this.layers = new MergedLayers<>(this.topFirst);
+    this.target = topFirst.getFirst();
     this.below = LayersBelow.from(chain, 1);
     this.beneath = beneath;
     this.unit = target.subclusterSize();
@@ -60,18 +51,7 @@ public final class UnitMerge implements LayerMerge {
   /// @param topFirst the layers to merge, the first ones of the chain
   /// @param beneath the virtual size of the backing chain below these layers; 0 if there is none
   public static UnitMerge of(Chain chain, List<Qcow2Layer> topFirst, long beneath) {
-    return new UnitMerge(
-        chain, topFirst.getFirst(), List.copyOf(topFirst), beneath, List.copyOf(topFirst));
-  }
-
-  /// Like [#of], with layers of any format beneath the keeper.
-  static UnitMerge into(Qcow2Layer keeper, Chain chain, List<Layer> topFirst, long beneath) {
-    return new UnitMerge(chain, keeper, List.copyOf(topFirst), beneath, List.of());
-  }
-
-  /// The bytes that this merge has marked as zero in the keeper.
-  long zeroed() {
-    return zeroed;
+    return new UnitMerge(chain, topFirst, beneath);
   }
 
   private @Nullable Piece next(long from) throws IOException {
@@ -119,20 +99,19 @@ public final class UnitMerge implements LayerMerge {
     for (Piece piece = next(cursor); piece != null; piece = next(piece.end())) {
       GuestOffset at = GuestOffset.of(piece.at());
       if (piece.zero()) {
-        zeroed +=
-            Gaps.change(
-                target,
-                piece.at(),
-                piece.length(),
-                (from, length) -> target.zero(GuestOffset.of(from), length, ZeroMode.UNMAP, below));
+        Gaps.change(
+            target,
+            piece.at(),
+            piece.length(),
+            (from, length) -> target.zero(GuestOffset.of(from), length, ZeroMode.UNMAP, below));
       } else {
         below.read(at, buffer.clear().limit((int) piece.length()));
         new Qcow2Intake(target).fill(at, buffer.flip(), below);
       }
       listener.moved(weight(piece), 0, piece.end());
     }
-    if (!withBitmaps.isEmpty()) {
-      target.bitmaps().inherit(withBitmaps);
+    if (!topFirst.isEmpty()) {
+      target.bitmaps().inherit(topFirst);
     }
   }
 

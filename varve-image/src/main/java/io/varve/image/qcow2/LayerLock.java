@@ -49,7 +49,6 @@ final class LayerLock {
   private final @Nullable BooleanSupplier suspended;
   private Change beforeUnlock = () -> {};
   private volatile boolean unchanged;
-  private final AtomicLong indexChanges = new AtomicLong();
   private final AtomicLong exclusiveSteps = new AtomicLong();
 
   LayerLock() {
@@ -207,14 +206,6 @@ final class LayerLock {
     if (unchanged) {
       unchanged = false;
     }
-    // Increment last, so that a flush that starts after reading the count sees the change.
-    if (isMine()) {
-      indexChanges.incrementAndGet();
-    }
-  }
-
-  long indexChanges() {
-    return indexChanges.get();
   }
 
   /// True if nothing has changed since the last call of [#seal].

@@ -472,17 +472,6 @@ public final class Qcow2Layer implements WritableLayer {
     }
   }
 
-  /// Rises with each change of the index, before a reader or writer can see that change. A flush
-  /// makes all changes durable that were counted before it began. Overwrites in place do not count.
-  public long indexChanges() {
-    return lock.indexChanges();
-  }
-
-  /// Bytes of clusters freed by this layer since it was opened, and how many of them were punched.
-  public FreedSpace freedSinceOpen() {
-    return lock.shared(() -> parts == null ? new FreedSpace(0, 0) : FreedSpace.of(parts.dropped()));
-  }
-
   @Override
   public void close() throws IOException {
     lock.change(() -> {

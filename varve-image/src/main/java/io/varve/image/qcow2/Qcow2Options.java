@@ -78,11 +78,6 @@ public final class Qcow2Options {
     return cacheBytes;
   }
 
-  /// Whether freed clusters are punched out, if the file system supports that.
-  public boolean punchFreed() {
-    return punchFreed;
-  }
-
   /// Whether a cluster beyond the end of the file is reported as truncation. Otherwise it reads as
   /// zeros, as in QEMU.
   public boolean requireWhole() {

@@ -139,7 +139,7 @@ class LiveChainTest {
 
   private static void mergeIntoTheTop(Chain disk, Path gone, Path top) throws IOException {
     disk.keep(GuestOffset.ZERO, SIZE);
-    disk.layerReplaced(gone, top);
+    disk.layersReplaced(List.of(gone), top);
   }
 
   @Test
@@ -351,7 +351,7 @@ class LiveChainTest {
             () -> disk.readsAsZero(GuestOffset.ZERO, CLUSTER),
             () -> disk.addOverlay(file("next")),
             () -> disk.keepOpen(List.of(file("base"))),
-            () -> disk.layerReplaced(file("base"), file("top")));
+            () -> disk.layersReplaced(List.of(file("base")), file("top")));
     for (ThrowingCallable call : calls) {
       assertThatThrownBy(call).isInstanceOf(ClosedChannelException.class);
     }

@@ -114,7 +114,7 @@ class SnapshotsBesideGuestsTest {
           disk.addOverlay(next);
           if (merges && i % 3 == 2) {
             disk.keep(GuestOffset.ZERO, disk.size());
-            disk.layerReplaced(folder.resolve("layer" + (i - 1)), next);
+            disk.layersReplaced(List.of(folder.resolve("layer" + (i - 1))), next);
           }
         }
       } finally {

@@ -263,7 +263,7 @@ class RequestQueueTest {
       chain.addOverlay(disks.addLayer());
       ByteBuffer read = startRead(new Counted(chain), 0, CLUSTER);
       chain.keep(GuestOffset.of(0), CLUSTER);
-      chain.layerReplaced(disks.layer(0), disks.layer(1));
+      chain.layersReplaced(List.of(disks.layer(0)), disks.layer(1));
       // It gets the number of the descriptor that was closed.
       try (Chain other = new TestDisks(Files.createDirectory(folder.resolve("o"))).open(true)) {
         other.write(GuestOffset.of(0), filled(CLUSTER, 2));

@@ -8,7 +8,6 @@ import static io.varve.image.qcow2.TestImages.pattern;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.image.BackingChainException;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.WritableLayer.ZeroMode;
@@ -99,17 +98,6 @@ class GuestBesideFillTest {
   }
 
   @Test
-  void zerosThatArePulledUpSpareIt() throws IOException {
-    withMiddle(GuestBesideFillTest::zeros);
-    guestWrites(CLUSTER + 512, 4096);
-
-    PullOp.pull(disk, 1, Progress.NONE);
-
-    assertKept(disk, CLUSTER + 512, 4096, 0);
-    assertKept(without(), CLUSTER + 512, 4096, 0);
-  }
-
-  @Test
   void zerosThatAreMergedByUnitsSpareIt() throws IOException {
     withMiddle(GuestBesideFillTest::zeros);
     guestWrites(CLUSTER + 512, 4096);
@@ -180,22 +168,6 @@ class GuestBesideFillTest {
     RebaseOp.rebase(disk, Chain.of(List.of(base)), 0, false, Progress.NONE);
 
     assertKept(without(), CLUSTER + 512, 4096, 2);
-  }
-
-  @Test
-  void aPullEndsWhereASnapshotIsTaken() throws IOException {
-    withMiddle(layer -> fill(layer, 0, SIZE, 2));
-    Qcow2Layer overlay = layer();
-    reads.afterNextRead(() -> {
-      disk.addOverlay(overlay);
-      disk.write(GuestOffset.ZERO, ByteBuffer.wrap(pattern(CLUSTER, 9)));
-    });
-
-    assertThatThrownBy(() -> PullOp.pull(disk, 1, Progress.NONE))
-        .isInstanceOf(BackingChainException.class)
-        .hasMessageContaining("pull again");
-    assertKept(disk, 0, CLUSTER, 2);
-    assertKept(Chain.of(List.of(top, middle, base)), 0, 0, 2);
   }
 
   @Test

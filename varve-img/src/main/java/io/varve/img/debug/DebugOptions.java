@@ -9,7 +9,6 @@ import io.varve.img.create.OptionValues;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Reads the options of a `blkdebug` node: rules from a configuration file, rules in the options
@@ -173,18 +172,5 @@ public final class DebugOptions {
   public DebugStorage overImage(Storage disk, DebugRules.Listener listener) {
     boolean limited = align > 1 || zeroUnit > 1;
     return over(limited ? new LimitedStorage(disk, align, zeroUnit) : disk, listener);
-  }
-
-  /// The options that a name of the form `blkdebug:CONFIG:FILE` cannot say.
-  public static boolean needsMore(Map<String, Object> options) {
-    for (String key : options.keySet()) {
-      if (!key.equals("driver")
-          && !key.equals("config")
-          && !key.startsWith("image.")
-          && !key.equals("x-image")) {
-        return true;
-      }
-    }
-    return false;
   }
 }

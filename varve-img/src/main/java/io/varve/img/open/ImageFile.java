@@ -32,11 +32,6 @@ public final class ImageFile implements Closeable {
     return NodeOpener.isProtocol(driver());
   }
 
-  /// True if nobody said the format.
-  public boolean probed() {
-    return node.probed();
-  }
-
   /// False if the options say that it has no backing file, whatever the image says.
   public boolean mayHaveBase() {
     return !node.noBacking();

@@ -51,8 +51,4 @@ public final class OptionReply {
   public static final int EXTENDED_REQUIRED = ERROR | 10;
 
   private OptionReply() {}
-
-  public static boolean isError(int reply) {
-    return reply < 0;
-  }
 }

@@ -281,14 +281,16 @@ class ChecksTest {
   void aReplicaIsBehind(Integer sent, int behind, boolean followed, String expected) {
     replicas.add(
         new CopyView(
-            "p/a", "vault", "s", ago(sent), behind, null, followed, List.of(), false, ago(sent)));
+            "p/a", "vault", "s", ago(sent), behind, null, followed, List.of(), false, ago(sent),
+            null));
     assertFinds(expected);
   }
 
   @Test
   void aReplicaLacksOldWritesThatNoSnapshotHas() {
     createDisk();
-    replicas.add(new CopyView("p/a", "vault", "s", ago(27), 0, null, false, List.of(), true));
+    replicas.add(
+        new CopyView("p/a", "vault", "s", ago(27), 0, null, false, List.of(), true, null, null));
     assertFinds("");
     DiskAddress disk = DiskAddress.parse("p/a");
     varve.data().write(disk, 0, new ByteArrayInputStream(new byte[] {1}), 1);
@@ -306,7 +308,8 @@ class ChecksTest {
     clock = ago(age);
     varve.snapshots().create(disk, "unsent", SnapshotKindChoice.AUTO);
     disks.put("p/a", varve.disks().show(disk));
-    replicas.add(new CopyView("p/a", "vault", "base", NOW, 1, null, true, List.of(), false, base));
+    replicas.add(
+        new CopyView("p/a", "vault", "base", NOW, 1, null, true, List.of(), false, base, null));
     assertFinds(expected);
   }
 
@@ -348,8 +351,10 @@ class ChecksTest {
   void theRecordedProblemsOfARepositoryAreFailures() throws IOException {
     Repositories home = RepositoryAccess.of(context);
     Repositories.Entry entry = addRepository();
-    replicas.add(new CopyView("p/a", "repo::safe", "s", NOW, 0, null, true));
-    replicas.add(new CopyView("p/c", "vault", "s", NOW, 0, null, true));
+    replicas.add(
+        new CopyView("p/a", "repo::safe", "s", NOW, 0, null, true, List.of(), false, null, null));
+    replicas.add(
+        new CopyView("p/c", "vault", "s", NOW, 0, null, true, List.of(), false, null, null));
     assertFinds("");
     home.recordProblem(entry, "a pack is missing");
     assertFinds("BACKUP_DAMAGED safe");

@@ -30,6 +30,7 @@ class StalledJobsTest {
         "a VM reads it",
         created,
         null,
+        null,
         null);
   }
 

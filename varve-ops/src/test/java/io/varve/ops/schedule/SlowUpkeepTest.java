@@ -177,7 +177,7 @@ class SlowUpkeepTest {
     until(
         "a merge",
         () -> bed.varve().jobs().list("main", true).stream().anyMatch(job -> job.state().ended()));
-    bed.varve().schedules().run("main", false, _ -> {});
+    bed.varve().schedules().run("main", false, _ -> {}, Schedules.Hooks.NONE);
     assertThat(bed.varve().snapshots().list(DiskAddress.parse("main/big")))
         .extracting(SnapshotView::id)
         .contains(inTransit.getFirst().id());

@@ -6,14 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.image.BackingReference;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
-import io.varve.image.op.Progress;
-import io.varve.image.op.PullOp;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.testkit.SeededTest;
+import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -88,12 +87,12 @@ class ChainTrafficTest {
         pull(upper, base);
       }
     }
-    chain.layerReplaced(files.get(gone), into);
+    chain.layersReplaced(List.of(files.get(gone)), into);
     Files.delete(files.remove(gone));
   }
 
   private static void pull(Chain disk, @Nullable Path base) throws IOException {
-    PullOp.pull(disk, 1, Progress.NONE);
+    UpwardMerge.run(disk, 1);
     ((Qcow2Layer) disk.top())
         .setBacking(
             base == null ? null : new BackingReference(base.getFileName().toString(), "qcow2"));

@@ -15,8 +15,6 @@ import io.varve.image.chain.map.FrozenMap;
 import io.varve.image.chain.map.MapPage;
 import io.varve.image.chain.map.PageBuilder;
 import io.varve.image.chain.map.PageSource;
-import io.varve.image.op.Progress;
-import io.varve.image.op.PullOp;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -26,6 +24,7 @@ import io.varve.image.storage.FileState;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.testkit.OpenHandles;
+import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -303,7 +302,7 @@ class FrozenLayersTest {
     ChainOptions options =
         ChainOptions.readWrite(OpenGate.anyPlainFile()).withBaseLock(LockMode.FORCE_SHARE);
     try (Chain upper = Chain.open(file(n), LayerFormat.QCOW2, options)) {
-      PullOp.pull(upper, 1, Progress.NONE);
+      UpwardMerge.run(upper, 1);
       String base = file(n - 2).getFileName().toString();
       ((Qcow2Layer) upper.top()).setBacking(new BackingReference(base, "qcow2"));
     }
@@ -319,7 +318,7 @@ class FrozenLayersTest {
       chain.keepOpen(run);
       Files.delete(file(4));
       assertReads(chain);
-      chain.layerReplaced(file(4), file(5));
+      chain.layersReplaced(List.of(file(4)), file(5));
       assertReads(chain);
       assertThat(handles.names()).doesNotContain(file(4).toString()).hasSizeLessThanOrEqualTo(5);
     }
@@ -347,7 +346,7 @@ class FrozenLayersTest {
     try (Chain chain = Chain.open(file(top), LayerFormat.QCOW2, options)) {
       assertThat(read(chain, top - 1)).isEqualTo(top);
       mergeUp(top);
-      chain.layerReplaced(file(top - 1), file(top));
+      chain.layersReplaced(List.of(file(top - 1)), file(top));
       Files.delete(file(top - 1));
       for (int n = 0; n <= top; n++) {
         assertThat(read(chain, n)).as("cluster %d", n).isEqualTo(n + 1);
@@ -367,7 +366,7 @@ class FrozenLayersTest {
     try (Chain chain = Chain.open(file(top), LayerFormat.QCOW2, options)) {
       assertThat(read(chain, 0)).isEqualTo(1);
       try (Chain branch = Chain.open(file(lowest), LayerFormat.QCOW2, options.withWritable(true))) {
-        PullOp.pull(branch, lowest, Progress.NONE);
+        UpwardMerge.run(branch, lowest);
         ((Qcow2Layer) branch.top()).setBacking(null);
       }
       chain.standsAlone(file(lowest));
@@ -406,10 +405,10 @@ class FrozenLayersTest {
               files[1],
               LayerFormat.QCOW2,
               options().withWritable(true).withBaseLock(LockMode.FORCE_SHARE))) {
-        PullOp.pull(upper, 1, Progress.NONE);
+        UpwardMerge.run(upper, 1);
         ((Qcow2Layer) upper.top()).setBacking(null);
       }
-      chain.layerReplaced(files[0], files[1]);
+      chain.layersReplaced(List.of(files[0]), files[1]);
       ByteBuffer bytes = ByteBuffer.allocate(CLUSTER);
       chain.read(GuestOffset.ZERO, bytes);
       for (int sector = 0; sector < CLUSTER / 512; sector++) {

@@ -14,7 +14,6 @@ import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.op.BlockStatus;
 import io.varve.image.op.CommitOp;
 import io.varve.image.op.Progress;
-import io.varve.image.op.PullOp;
 import io.varve.image.op.StatusReader;
 import io.varve.image.op.Throttle;
 import io.varve.image.qcow2.Qcow2Create;
@@ -27,6 +26,7 @@ import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.testkit.Stamp;
+import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -208,11 +208,11 @@ final class MappedDisk {
     byte[] before = all(chain);
     Path base = gone + 1 < files.size() ? files.get(gone + 1) : null;
     if (gone == 1) {
-      PullOp.pull(chain, 1, Progress.NONE);
+      UpwardMerge.run(chain, 1);
       setBacking((Qcow2Layer) chain.top(), base);
     } else {
       try (Chain upper = Chain.open(into, LayerFormat.QCOW2, options)) {
-        PullOp.pull(upper, 1, Progress.NONE);
+        UpwardMerge.run(upper, 1);
         setBacking((Qcow2Layer) upper.top(), base);
       }
     }
@@ -273,7 +273,7 @@ final class MappedDisk {
   }
 
   private void replaced(int gone, Path into, byte[] before) throws IOException {
-    chain.layerReplaced(files.get(gone), into);
+    chain.layersReplaced(List.of(files.get(gone)), into);
     Files.delete(files.remove(gone));
     assertThat(all(chain)).as("content after the merge").isEqualTo(before);
   }

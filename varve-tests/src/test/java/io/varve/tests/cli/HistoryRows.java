@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.system.FindingCode;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.Schedules;
 import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmLayerCount;
@@ -104,7 +105,7 @@ final class HistoryRows {
               .toList();
       manual.forEach(
           each -> engine.snapshots().create(disk, each.snapshot(), SnapshotKindChoice.AUTO));
-      engine.schedules().run(null, false, _ -> {});
+      engine.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
       engine.snapshots().delete(manual);
     }
     bed.unhide();

@@ -280,7 +280,8 @@ class PunchFirstIT {
   void whatAnInterruptedMergeHasCopiedIsNotPunched() throws IOException {
     startWithTwoSnapshots();
     bed.ok("vm delete web@old --yes --background");
-    assertThat(bed.run(varve -> varve.pools().collect("own"), "merge/commit"::equals)).isTrue();
+    assertThat(bed.run(varve -> varve.pools().collect("own", false), "merge/commit"::equals))
+        .isTrue();
     bed.store.fill();
     List<String> steps = new ArrayList<>();
 

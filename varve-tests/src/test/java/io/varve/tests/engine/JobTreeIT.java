@@ -12,12 +12,14 @@ import io.varve.engine.Varve;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.storage.FileAccess;
@@ -299,17 +301,18 @@ class JobTreeIT {
 
   private void end() throws IOException {
     varve.jobs().runAll(POOL);
-    varve.pools().collect(POOL);
+    varve.pools().collect(POOL, false);
     verify();
     assertThat(varve.jobs().list(POOL, true))
         .allMatch(job -> job.state() == JobState.DONE || job.state() == JobState.CANCELLED);
     List<LayerRow> rows =
-        catalog.inTransaction(tx -> tx.layersOfPool(tx.pool(POOL).orElseThrow().id()));
+        MetadataLogs.context(EngineConfig.of(root.resolve("home"), catalog))
+            .read(tx -> tx.layersOfPool(tx.pool(POOL).orElseThrow().id()));
     assertThat(files().stream().map(file -> file.getFileName().toString()))
         .as("files")
         .containsExactlyInAnyOrderElementsOf(rows.stream().map(LayerRow::file).toList());
     assertThat(varve.upkeep().doctor(POOL, DoctorSpec.LOOK).ailments()).isEmpty();
-    assertThat(varve.pools().rescan(POOL).findings()).isEmpty();
+    assertThat(varve.pools().rescan(POOL, RescanSpec.REFUSE).findings()).isEmpty();
     verify();
     if (QemuTools.installed().isPresent()) {
       for (Path file : files()) {

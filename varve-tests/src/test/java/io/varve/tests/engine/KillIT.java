@@ -13,6 +13,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotView;
 import io.varve.testkit.Effort;
 import io.varve.testkit.QemuTools;
@@ -125,7 +126,7 @@ final class KillIT {
       }
     }
     if (kind == PoolKind.VIRTUAL) {
-      RescanReport report = varve.pools().rescan("p");
+      RescanReport report = varve.pools().rescan("p", RescanSpec.REFUSE);
       assertThat(report.findings()).isEmpty();
     }
     requireQemuAgrees(kind == PoolKind.VIRTUAL ? place.resolve("layers") : place);

@@ -65,7 +65,7 @@ class LibvirtCheckpointsIT {
     varve.vms().delete(VM, "s2", null);
     bed.runJobs();
     assertThat(changedMib()).as("with the merge postponed").containsExactly(1L, 2L, 3L, 4L);
-    varve.pools().collect(varve.pools().list().getFirst().name());
+    varve.pools().collect(varve.pools().list().getFirst().name(), false);
     assertThat(layers()).as("merged while the VM runs").isEqualTo(3);
     assertThat(changedMib()).containsExactly(1L, 2L, 3L, 4L);
 

@@ -7,6 +7,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -54,7 +55,7 @@ class LiveInsideIT {
           varve.snapshots().delete(disk.at("gone"));
         }
         // QEMU notes no lineages, and the catalog keeps those it has.
-        varve.pools().rescan(PoolBed.POOL);
+        varve.pools().rescan(PoolBed.POOL, RescanSpec.REFUSE);
         assertThat(varve.disks().show(DISKS.getFirst()).parent()).isEqualTo("kept");
         guest.awaitProgress();
 

@@ -18,6 +18,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
@@ -380,7 +381,8 @@ final class PoolBed implements PoolModel.Seen, AutoCloseable {
 
   /// Rebuilds the catalog's view of the pool from its files, which must fit.
   void rescan() {
-    RescanReport report = virtual ? varve.pools().rescan(place) : varve.pools().rescan(POOL);
+    RescanReport report =
+        virtual ? varve.pools().rescan(place) : varve.pools().rescan(POOL, RescanSpec.REFUSE);
     assertThat(report.findings()).as("findings of the rescan").isEmpty();
   }
 

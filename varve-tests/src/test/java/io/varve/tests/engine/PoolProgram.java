@@ -11,6 +11,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
@@ -83,7 +84,7 @@ final class PoolProgram {
         varve.pools().rescan(place);
       } else {
         varve.pools().create(PoolSpec.external(POOL, place));
-        varve.pools().rescan(POOL);
+        varve.pools().rescan(POOL, RescanSpec.REFUSE);
       }
     }
     return varve;
@@ -109,9 +110,9 @@ final class PoolProgram {
   private String take(String verb, List<String> words) {
     return switch (verb) {
       case "jobs" -> jobs(varve.jobs().runAll(POOL));
-      case "collect" -> varve.pools().collect(POOL).toString();
+      case "collect" -> varve.pools().collect(POOL, false).toString();
       case "compact" -> varve.pools().compact(POOL, false).toString();
-      case "rescan" -> varve.pools().rescan(POOL).findings().toString();
+      case "rescan" -> varve.pools().rescan(POOL, RescanSpec.REFUSE).findings().toString();
       case "doctor" -> varve.upkeep().doctor(POOL, new DoctorSpec(true, false)).toString();
       case "look" -> Integer.toString(varve.disks().list(POOL).size());
       default -> onDisk(verb, DiskAddress.disk(POOL, words.getFirst()), words);

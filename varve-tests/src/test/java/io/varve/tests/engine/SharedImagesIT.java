@@ -7,6 +7,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.RescanSpec;
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
@@ -285,7 +286,7 @@ class SharedImagesIT {
   }
 
   private Optional<PoolStates> look(String disk) {
-    judge.pools().rescan(PoolProgram.POOL);
+    judge.pools().rescan(PoolProgram.POOL, RescanSpec.REFUSE);
     return judge.disks().list(PoolProgram.POOL).stream()
         .filter(each -> each.name().equals(disk) && each.problem() == null)
         .findFirst()
@@ -293,7 +294,7 @@ class SharedImagesIT {
   }
 
   private void judge() {
-    judge.pools().rescan(PoolProgram.POOL);
+    judge.pools().rescan(PoolProgram.POOL, RescanSpec.REFUSE);
     Set<String> there = new HashSet<>();
     for (DiskView disk : judge.disks().list(PoolProgram.POOL)) {
       if (disk.problem() == null) {

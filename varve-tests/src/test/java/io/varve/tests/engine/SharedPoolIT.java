@@ -113,7 +113,7 @@ class SharedPoolIT {
       pool.dropReturned();
     }
     assertThat(pool.differences()).as("states that are not as they were").isEmpty();
-    pool.varve().pools().collect(PoolProgram.POOL);
+    pool.varve().pools().collect(PoolProgram.POOL, false);
     DoctorSpec spec = new DoctorSpec(true, true);
     assertThat(pool.varve().upkeep().doctor(PoolProgram.POOL, spec).ailments())
         .as("what the doctor cannot mend")

@@ -84,7 +84,7 @@ class VerbKillIT {
       throws IOException {
     useEverything(bed);
     PoolModel found = cut == null ? before : outcome(bed, before, cut);
-    bed.varve().pools().collect(PoolBed.POOL);
+    bed.varve().pools().collect(PoolBed.POOL, false);
     found.collect(true);
     PoolAudit audit = new PoolAudit(bed, found);
     audit.everything();

@@ -12,8 +12,6 @@ import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
-import io.varve.image.op.Progress;
-import io.varve.image.op.PullOp;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.FileStorage;
@@ -26,6 +24,7 @@ import io.varve.testkit.QemuTools;
 import io.varve.testkit.ReferenceDisk;
 import io.varve.testkit.SeededTest;
 import io.varve.testkit.Stamp;
+import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -105,7 +104,7 @@ class ChainModelTest {
       }
       int count = random.nextInt(1, beneath + 1);
       story.add("pull " + count);
-      PullOp.pull(chain, count, Progress.NONE);
+      UpwardMerge.run(chain, count);
       expected.assertMatches(reader());
       Path base = count == beneath ? null : files.get(count + 1);
       ((Qcow2Layer) chain.top())

@@ -9,8 +9,6 @@ import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
 import io.varve.image.op.ClusterMerge;
-import io.varve.image.op.Progress;
-import io.varve.image.op.PullOp;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -19,6 +17,7 @@ import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -179,7 +178,7 @@ final class FrozenTree {
   /// Merges a frozen layer into its only child, and deletes its file.
   void mergeUp(Node layer, Node child) throws IOException {
     try (Chain chain = open(child, true)) {
-      PullOp.pull(chain, 1, Progress.NONE);
+      UpwardMerge.run(chain, 1);
       Qcow2Layer top = (Qcow2Layer) chain.top();
       Node parent = layer.parent;
       top.setBackingAndIdentity(

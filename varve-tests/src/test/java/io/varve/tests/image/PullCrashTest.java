@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
-import io.varve.image.op.Progress;
-import io.varve.image.op.PullOp;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
@@ -25,6 +23,7 @@ import io.varve.testkit.ReferenceDisk;
 import io.varve.testkit.SparseBytes;
 import io.varve.testkit.SparseStorage;
 import io.varve.testkit.Stamp;
+import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -107,7 +106,7 @@ class PullCrashTest {
       assertThat(report.sound()).as("%s", report).isTrue();
       try (Chain chain = disk.chain(SparseStorage.of(top))) {
         disk.reads().assertMatches(reader(chain));
-        PullOp.pull(chain, 1, Progress.NONE);
+        UpwardMerge.run(chain, 1);
         disk.reads().assertMatches(reader(chain));
       }
       try (Chain merged = disk.merged(SparseStorage.of(top))) {
@@ -124,7 +123,7 @@ class PullCrashTest {
     Disk disk = Disk.of(shape);
     CrashStorage storage = new CrashStorage(disk.top().fork());
     try (Chain chain = disk.chain(storage)) {
-      PullOp.pull(chain, 1, Progress.NONE);
+      UpwardMerge.run(chain, 1);
     }
     storage.images(
         new SplittableRandom(11),
@@ -152,7 +151,7 @@ class PullCrashTest {
   private static @org.jspecify.annotations.Nullable IOException pullAndClose(
       Disk disk, Storage storage) {
     try (Chain chain = disk.chain(storage)) {
-      PullOp.pull(chain, 1, Progress.NONE);
+      UpwardMerge.run(chain, 1);
       return null;
     } catch (IOException e) {
       return e;

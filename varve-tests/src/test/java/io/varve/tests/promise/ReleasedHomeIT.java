@@ -14,6 +14,7 @@ import io.varve.engine.model.HoldView;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -65,7 +66,7 @@ class ReleasedHomeIT {
     try (Varve varve = open(home)) {
       varve.pools().rescan(folder.resolve("main"));
       varve.pools().create(PoolSpec.external("san", folder.resolve("san")));
-      varve.pools().rescan("san");
+      varve.pools().rescan("san", RescanSpec.REFUSE);
       // The snapshot that was cut short: files alone do not tell that it was still to be protected.
       live(home, varve, true);
     }

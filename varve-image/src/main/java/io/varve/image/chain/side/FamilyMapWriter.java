@@ -255,12 +255,6 @@ public final class FamilyMapWriter implements Closeable {
     family.stores().sweep(family.family().toString(), "", "");
   }
 
-  /// Bytes appended to the files since this was opened.
-  public long writtenBytes() {
-    SideFiles at = files;
-    return at == null ? 0 : at.writtenBytes();
-  }
-
   @Override
   public void close() throws IOException {
     try (folder) {

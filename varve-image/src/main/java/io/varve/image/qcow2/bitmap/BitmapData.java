@@ -81,10 +81,6 @@ final class BitmapData {
     return diskSize;
   }
 
-  int granularityBits() {
-    return granularityBits;
-  }
-
   private long bits() {
     return (diskSize >>> granularityBits) + ((diskSize & mask(granularityBits)) == 0 ? 0 : 1);
   }

@@ -52,10 +52,6 @@ record HeaderLayout(HeaderArea area, int areaEnd, int nameAt) {
     return new HeaderLayout(area, areaEnd, position);
   }
 
-  int nameEnd() {
-    return nameAt + nameLength(area);
-  }
-
   /// Writes all parts into `image`, which starts with the first cluster. Other bytes are unchanged.
   void writeTo(byte[] image) {
     writeArea(image);

@@ -121,21 +121,6 @@ public record SnapshotEntry(
         unknownExtra);
   }
 
-  public SnapshotEntry withL1(long offset, int entries) {
-    return new SnapshotEntry(
-        offset,
-        entries,
-        idBytes,
-        nameBytes,
-        seconds,
-        nanos,
-        vmClock,
-        vmStateSize,
-        diskSize,
-        icount,
-        unknownExtra);
-  }
-
   /// The recorded disk size, or `current` if there is none.
   public long diskSizeOr(long current) {
     return diskSize >= 0 ? diskSize : current;

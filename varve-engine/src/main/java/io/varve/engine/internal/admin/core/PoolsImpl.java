@@ -426,11 +426,6 @@ public final class PoolsImpl implements Pools {
   }
 
   @Override
-  public RescanReport rescan(String pool) {
-    return rescan(pool, RescanSpec.REFUSE);
-  }
-
-  @Override
   public RescanReport rescan(String pool, RescanSpec spec) {
     return Problems.guard(() -> rescan.run(resolver.pool(pool), spec));
   }
@@ -451,11 +446,6 @@ public final class PoolsImpl implements Pools {
           }
           tx.update(row.withUndelete(time.toMillis()));
         });
-  }
-
-  @Override
-  public CollectOutcome collect(String pool) {
-    return collect(pool, false);
   }
 
   @Override

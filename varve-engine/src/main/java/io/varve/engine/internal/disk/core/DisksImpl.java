@@ -263,14 +263,17 @@ public record DisksImpl(
           UUID active = found.disk().activeLayer();
           List<LayerRow> chain =
               context.read(tx -> Family.read(tx, found.disk().family())).chain(active);
-          return chain.isEmpty()
-              ? Disks.super.chain(disk)
-              : new ChainSummary(
-                  pool.name(),
-                  found.disk().name(),
-                  pool.kind(),
-                  found.poolDir().file(Layers.active(context, found.disk())),
-                  chain.size());
+          if (chain.isEmpty()) {
+            DiskView view = show(disk);
+            return new ChainSummary(
+                view.pool(), view.name(), view.poolKind(), view.file(), view.depth());
+          }
+          return new ChainSummary(
+              pool.name(),
+              found.disk().name(),
+              pool.kind(),
+              found.poolDir().file(Layers.active(context, found.disk())),
+              chain.size());
         }));
   }
 

@@ -23,7 +23,6 @@ import io.varve.engine.model.SpaceAccount;
 import io.varve.engine.model.SpaceView;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -60,11 +59,6 @@ public record SpaceImpl(
   @Override
   public HeldOpen heldOpen(String pool) {
     return Problems.guard(() -> held(pool).ofPool());
-  }
-
-  @Override
-  public Map<UUID, HeldOpen> heldOpen(String pool, Collection<UUID> jobs) {
-    return Problems.guard(() -> held(pool).ofJobs(jobs));
   }
 
   private HeldAccounts held(String pool) {

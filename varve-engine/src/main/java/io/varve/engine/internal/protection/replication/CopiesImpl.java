@@ -327,11 +327,6 @@ public final class CopiesImpl implements Replicas {
   }
 
   @Override
-  public void failed(DiskAddress disk, String to, String why) {
-    failed(disk, to, why, null);
-  }
-
-  @Override
   public void failed(DiskAddress disk, String to, String why, @Nullable ProblemCode code) {
     Problems.guard(() -> {
       ResolvedDisk found = dependencies.resolver().disk(disk);

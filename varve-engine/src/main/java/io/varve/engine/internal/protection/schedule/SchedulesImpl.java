@@ -331,11 +331,6 @@ public final class SchedulesImpl implements VmSchedules {
   }
 
   @Override
-  public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard) {
-    run(pool, dryRun, heard, Hooks.NONE);
-  }
-
-  @Override
   public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard, Hooks hooks) {
     runWithoutPulls(pool, dryRun, heard, hooks)
         .forEach(pull -> pull(pull, heard, hooks, DirectBackups.NONE));

@@ -32,7 +32,6 @@ final class OpenLogs {
 
   private final EngineConfig config;
   private final PoolLocks locks;
-  private final CatalogMirror mirror;
   private final PoolMigration migration;
   private final Map<UUID, PoolLog> logs = new ConcurrentHashMap<>();
   private final Map<UUID, Long> lastUse = new ConcurrentHashMap<>();
@@ -42,16 +41,11 @@ final class OpenLogs {
   OpenLogs(EngineConfig config, PoolLocks locks, PoolMigration migration) {
     this.config = config;
     this.locks = locks;
-    this.mirror = new CatalogMirror(config.catalog());
     this.migration = migration;
   }
 
   Catalog catalog() {
     return config.catalog();
-  }
-
-  CatalogMirror mirror() {
-    return mirror;
   }
 
   PoolMigration migration() {

@@ -46,10 +46,6 @@ final class PoolV1Migration {
 
   /// Adds the disks that only this home's catalog lists and whose files exist.
   void join() throws IOException {
-    // Once the home has a copy of the log, the catalog's rows are only a mirror, of any age.
-    if (catalog.takesCopies() && log.cache().exists()) {
-      return;
-    }
     Tables rows = catalog.inTransaction(tx -> rows(tx, poolDir.row()));
     if (rows.layers.isEmpty()) {
       return;
@@ -60,14 +56,12 @@ final class PoolV1Migration {
       add(rows, known);
       writer.commit(base, known);
     }
-    if (!catalog.takesCopies()) {
-      catalog.inTransaction(tx -> {
-        PoolRow listed = tx.pool(poolDir.row().id()).orElse(poolDir.row());
-        tx.deletePool(listed.id());
-        tx.insert(listed);
-        return true;
-      });
-    }
+    catalog.inTransaction(tx -> {
+      PoolRow listed = tx.pool(poolDir.row().id()).orElse(poolDir.row());
+      tx.deletePool(listed.id());
+      tx.insert(listed);
+      return true;
+    });
   }
 
   private void add(Tables rows, Tables known) throws IOException {

@@ -132,9 +132,6 @@ final class Transaction {
         } catch (IOException e) {
           throw new UncheckedIOException(e);
         }
-        if (virtual) {
-          logs.mirror().copy(access.log.poolDir().row().id(), changed);
-        }
       }
     }
   }

@@ -85,10 +85,6 @@ final class MovePlan {
     return List.copyOf(members.values());
   }
 
-  List<LayerRow> frozenLayers() {
-    return rows.frozen();
-  }
-
   private String address(DiskRow disk) {
     return new ResolvedDisk(from, disk).address();
   }

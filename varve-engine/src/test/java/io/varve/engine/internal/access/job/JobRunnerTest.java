@@ -200,7 +200,7 @@ final class JobRunnerTest {
     assertThat(jobs.run(id).state()).isEqualTo(JobState.PAUSED);
     assertThat(jobs.show(id).doneBytes()).isEqualTo(32 * MIB);
     assertThat(jobs.runAll(null)).isEmpty();
-    assertThat(jobs.await(id).state()).isEqualTo(JobState.PAUSED);
+    assertThat(jobs.await(List.of(id)).getFirst().state()).isEqualTo(JobState.PAUSED);
 
     work = fake(run -> run.plan(100 * MIB, 100 * MIB));
     assertThat(jobs.resume(id).state()).isEqualTo(JobState.QUEUED);
@@ -314,7 +314,7 @@ final class JobRunnerTest {
         });
     assertThat(jobs.run(id).state()).isEqualTo(JobState.WAITING);
     assertThat(jobs.show(id).reason()).contains("in use");
-    assertThat(jobs.await(id).state()).isEqualTo(JobState.DONE);
+    assertThat(jobs.await(List.of(id)).getFirst().state()).isEqualTo(JobState.DONE);
     assertThat(pauses).hasSize(1);
   }
 
@@ -421,7 +421,7 @@ final class JobRunnerTest {
     work = fake(_ -> ran.add(time.get()));
     jobs.setWindow(id, JobWindow.parse("12:30-11:00"));
     assertThat(jobs.runAll(null)).isEmpty();
-    assertThat(jobs.await(id).state()).isEqualTo(JobState.DONE);
+    assertThat(jobs.await(List.of(id)).getFirst().state()).isEqualTo(JobState.DONE);
     assertThat(ran).containsExactly(NOON + Duration.ofMinutes(30).toMillis());
 
     String now = queue();

@@ -7,6 +7,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.store.row.RowType;
+import io.varve.engine.model.RescanSpec;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -89,7 +90,7 @@ class UnknownRowsTest {
     }
     Files.delete(log.path());
     try (Varve varve = Varve.open(config)) {
-      varve.pools().rescan("p");
+      varve.pools().rescan("p", RescanSpec.REFUSE);
     }
     assertThat(compacted()).contains(FUTURE_ROW, "\tnewer\n");
   }
@@ -101,7 +102,7 @@ class UnknownRowsTest {
     bytes[60] ^= 1;
     Files.write(log.path(), bytes);
     try (Varve varve = Varve.open(config)) {
-      varve.pools().rescan("p");
+      varve.pools().rescan("p", RescanSpec.REFUSE);
     }
     assertThat(compacted()).contains(FUTURE_ROW, "\tnewer\n");
     assertThat(root.resolve("pool/set-aside/varve-books")).hasBinaryContent(bytes);

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -16,7 +17,7 @@ import java.util.List;
 import java.util.concurrent.CancellationException;
 import org.junit.jupiter.api.Test;
 
-class PullOpTest {
+class UnitMergeTest {
   private static final int CLUSTER = 64 << 10;
   private static final int MIB = 1 << 20;
 
@@ -52,45 +53,43 @@ class PullOpTest {
     }
   }
 
+  private static UnitMerge merge(Layers layers) {
+    return UnitMerge.of(layers.chain(), List.of(layers.top, layers.middle), MIB);
+  }
+
   @Test
   void theTopReadsTheSameWithoutThePulledLayer() throws IOException {
     Layers layers = Layers.make();
     byte[] before = all(layers.chain());
 
-    PullResult result = PullOp.pull(layers.chain(), 1, Progress.NONE);
+    UpwardMerge.run(layers.chain(), 1);
 
     assertThat(Arrays.equals(all(layers.without()), before)).isTrue();
     assertThat(Arrays.equals(all(layers.chain()), before)).isTrue();
-    // The third one is that in which the pulled layer ends.
-    assertThat(result.copiedBytes()).isEqualTo(3 * CLUSTER);
-    assertThat(result.zeroedBytes()).isEqualTo(CLUSTER + MIB / 2 - CLUSTER);
   }
 
   @Test
   void pullingAgainMovesNothing() throws IOException {
     Layers layers = Layers.make();
-    PullOp.pull(layers.chain(), 1, Progress.NONE);
+    UpwardMerge.run(layers.chain(), 1);
 
-    PullResult again = PullOp.pull(layers.chain(), 1, Progress.NONE);
-
-    assertThat(again).isEqualTo(new PullResult(0, 0));
+    merge(layers).run(0, (bytes, _, _) -> assertThat(bytes).isZero());
   }
 
   @Test
   void aStoppedPullLeavesTheDiskAsItReadsAndCanBeFinished() throws IOException {
     Layers layers = Layers.make();
     byte[] before = all(layers.chain());
-    Progress stop =
-        (done, _) -> {
-          if (done > 2 * CLUSTER) {
+    LayerMerge.Listener stop =
+        (_, _, cursor) -> {
+          if (cursor > 2 * CLUSTER) {
             throw new CancellationException();
           }
         };
 
-    assertThatThrownBy(() -> PullOp.pull(layers.chain(), 1, stop))
-        .isInstanceOf(CancellationException.class);
+    assertThatThrownBy(() -> merge(layers).run(0, stop)).isInstanceOf(CancellationException.class);
     assertThat(Arrays.equals(all(layers.chain()), before)).isTrue();
-    PullOp.pull(layers.chain(), 1, Progress.NONE);
+    UpwardMerge.run(layers.chain(), 1);
     assertThat(Arrays.equals(all(layers.without()), before)).isTrue();
   }
 
@@ -99,15 +98,8 @@ class PullOpTest {
     Layers layers = Layers.make();
     byte[] before = all(layers.chain());
 
-    PullOp.pull(layers.chain(), 2, Progress.NONE);
+    UpwardMerge.run(layers.chain(), 2);
 
     assertThat(Arrays.equals(all(Chain.of(List.of(layers.top))), before)).isTrue();
-  }
-
-  @Test
-  void moreLayersThanThereAreIsAnError() throws IOException {
-    Chain chain = Layers.make().chain();
-    assertThatThrownBy(() -> PullOp.pull(chain, 3, Progress.NONE))
-        .isInstanceOf(IllegalArgumentException.class);
   }
 }
