@@ -9,13 +9,13 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import java.lang.ref.SoftReference;
 
 /// The classes of all modules without their tests, imported once for all architecture rules.
-final class ProductClasses {
+public final class ProductClasses {
   /// They take several hundred megabytes, which the other tests in this JVM may need.
   private static SoftReference<JavaClasses> cache = new SoftReference<>(null);
 
   private ProductClasses() {}
 
-  static synchronized JavaClasses all() {
+  public static synchronized JavaClasses all() {
     JavaClasses classes = cache.get();
     if (classes == null) {
       classes =

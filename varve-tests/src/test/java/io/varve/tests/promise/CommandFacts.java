@@ -12,7 +12,8 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.ScopeType;
 
-/// The commands of `varve` under all their names, with the options and arguments that they take.
+/// The commands of `varve` under all their names, with the options and arguments that the
+/// reference shows.
 final class CommandFacts {
   private CommandFacts() {}
 
@@ -26,12 +27,12 @@ final class CommandFacts {
     lines.add(command + ": is a command");
     for (OptionSpec option : spec.options()) {
       // One that every command takes is told once, for the command that hands it down.
-      if (!option.inherited()) {
+      if (!option.inherited() && !option.hidden()) {
         boolean handedDown = option.scopeType() == ScopeType.INHERIT;
         add(handedDown ? command + " ..." : command, option, lines);
       }
     }
-    spec.positionalParameters().forEach(parameter -> add(command, parameter, lines));
+    spec.positionalParameters().stream().filter(parameter -> !parameter.hidden()).forEach(parameter -> add(command, parameter, lines));
     if (spec.subcommands().isEmpty() && spec.args().stream().noneMatch(ArgSpec::required)) {
       lines.add(command + ": needs no argument");
     }

@@ -14,22 +14,14 @@ import java.util.stream.Stream;
 /// where `dev/quick` compiles. Modules that only tests use have none.
 final class Exports {
   private static final Pattern COMMENT = Pattern.compile("//[^\n]*|/\\*.*?\\*/", Pattern.DOTALL);
-  private static final Pattern MODULE = Pattern.compile("\\bmodule\\s+([\\w.]+)\\s*\\{");
 
   /// Without `to`: those are for the modules that it names.
   private static final Pattern EXPORT = Pattern.compile("\\bexports\\s+([\\w.]+)\\s*;");
-
-  private static final Pattern BROUGHT =
-      Pattern.compile("\\brequires\\s+transitive\\s+([\\w.]+)\\s*;");
 
   /// @param text without comments
   private record Descriptor(Path file, String text) {
     Stream<String> all(Pattern pattern) {
       return pattern.matcher(text).results().map(found -> found.group(1));
-    }
-
-    String module() {
-      return all(MODULE).findFirst().orElseThrow();
     }
 
     /// The public top-level types of a package: each has a file of its own.
@@ -51,20 +43,6 @@ final class Exports {
   /// The top-level types in packages that everybody may use; not all of them are public.
   static Stream<String> types() {
     return descriptors().flatMap(each -> each.all(EXPORT).map(each::types).flatMap(List::stream));
-  }
-
-  /// A line for each package that everybody may use.
-  static Stream<String> packages() {
-    return descriptors()
-        .flatMap(each ->
-            each.all(EXPORT).map(name -> "module %s: exports %s".formatted(each.module(), name)));
-  }
-
-  /// A line for each module that comes with another one.
-  static Stream<String> modules() {
-    return descriptors()
-        .flatMap(each ->
-            each.all(BROUGHT).map(name -> "module %s: brings %s".formatted(each.module(), name)));
   }
 
   private static Stream<Descriptor> descriptors() {

@@ -57,11 +57,11 @@ final class Released {
       requireNone(
           released.goneFrom(today),
           "The last release had this, and it is gone:",
-          "Keep the old member, option or field beside the new one, and deprecate it.");
+          "Keep it, or delete its line and add the upgrade step to the changelog.");
       requireNone(
           released.askedAnewBy(today),
           "This is now required, and users of the last release do not supply it:",
-          "Make it optional, or give the new interface method a default body.");
+          "Make it optional.");
     } else if (!RECORDING) {
       throw new AssertionError(file + " is missing: -Dvarve.listing=write writes it");
     }
