@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import io.varve.image.storage.FileSystemKind;
+import io.varve.image.storage.internal.FileSystemKind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

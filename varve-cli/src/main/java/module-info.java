@@ -14,8 +14,6 @@ module io.varve.cli {
   requires java.xml;
   requires tools.jackson.core;
 
-  exports io.varve.cli;
-
   // picocli sets the fields of the commands; nobody else looks inside.
   opens io.varve.cli.command to
       info.picocli;

@@ -10,6 +10,8 @@ module io.varve.engine {
 
   exports io.varve.engine;
   exports io.varve.engine.catalog;
+  exports io.varve.engine.model;
+  exports io.varve.engine.policy;
   exports io.varve.engine.file to
       io.varve.backup,
       io.varve.cli,
@@ -23,8 +25,6 @@ module io.varve.engine {
       io.varve.cli,
       io.varve.ops,
       io.varve.server;
-  exports io.varve.engine.model;
-  exports io.varve.engine.policy;
   exports io.varve.engine.internal.store.host to
       io.varve.server;
   exports io.varve.engine.recovery to
@@ -46,6 +46,10 @@ module io.varve.engine {
       io.varve.ops,
       io.varve.server,
       tools.jackson.databind;
+  exports io.varve.engine.text to
+      io.varve.backup,
+      io.varve.cli,
+      io.varve.ops;
   exports io.varve.engine.view to
       io.varve.cli,
       io.varve.ops,

@@ -8,7 +8,14 @@
 module io.varve.ffi {
   requires static transitive org.jspecify;
 
-  exports io.varve.ffi;
+  exports io.varve.ffi to
+      io.varve.engine,
+      io.varve.image,
+      io.varve.img,
+      io.varve.nbd,
+      io.varve.ops,
+      io.varve.server,
+      io.varve.vm;
   exports io.varve.ffi.aio to
       io.varve.vhost,
       io.varve.image;

@@ -10,31 +10,58 @@ module io.varve.image {
   requires com.github.luben.zstd_jni;
   requires static org.bouncycastle.provider;
 
+  exports io.varve.image;
   exports io.varve.image.chain;
+  exports io.varve.image.diff;
+  exports io.varve.image.op;
+  exports io.varve.image.qcow2;
+  exports io.varve.image.qcow2.bitmap;
+  exports io.varve.image.raw;
+  exports io.varve.image.storage;
+  exports io.varve.image.chain.map to
+      io.varve.engine;
+  exports io.varve.image.chain.side to
+      io.varve.engine;
   exports io.varve.image.device to
       io.varve.img,
       io.varve.nbd,
       io.varve.ops,
       io.varve.server,
       io.varve.vhost;
-  exports io.varve.image.diff;
-  exports io.varve.image.chain.map;
-  exports io.varve.image.chain.side;
-  exports io.varve.image.foreign;
-  exports io.varve.image.op;
+  exports io.varve.image.diff.internal to
+      io.varve.backup,
+      io.varve.engine;
+  exports io.varve.image.foreign to
+      io.varve.engine,
+      io.varve.img,
+      io.varve.ops;
+  exports io.varve.image.op.internal to
+      io.varve.engine,
+      io.varve.img,
+      io.varve.vm;
   exports io.varve.image.process to
       io.varve.engine;
-  exports io.varve.image.qcow2.bitmap;
-  exports io.varve.image.qcow2.check;
-  exports io.varve.image.qcow2.compress;
-  exports io.varve.image.qcow2.crypto;
-  exports io.varve.image.qcow2.format;
-  exports io.varve.image.qcow2;
-  exports io.varve.image.raw;
+  exports io.varve.image.qcow2.check to
+      io.varve.engine,
+      io.varve.img,
+      io.varve.ops;
+  exports io.varve.image.qcow2.compress to
+      io.varve.img;
+  exports io.varve.image.qcow2.crypto to
+      io.varve.img;
+  exports io.varve.image.qcow2.format to
+      io.varve.engine,
+      io.varve.img;
   exports io.varve.image.sparse to
       io.varve.engine;
-  exports io.varve.image.storage;
-  exports io.varve.image;
+  exports io.varve.image.storage.internal to
+      io.varve.backup,
+      io.varve.cli,
+      io.varve.engine,
+      io.varve.img,
+      io.varve.ops,
+      io.varve.server,
+      io.varve.vm;
   exports io.varve.image.threads to
       io.varve.engine,
       io.varve.server;

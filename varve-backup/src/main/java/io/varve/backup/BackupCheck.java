@@ -9,7 +9,7 @@ import io.varve.backup.restic.PackVerifier;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.Tree;
 import io.varve.engine.DamagedException;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;

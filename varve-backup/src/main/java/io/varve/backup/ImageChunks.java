@@ -2,7 +2,7 @@
 package io.varve.backup;
 
 import io.varve.engine.vm.VmBackup;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;

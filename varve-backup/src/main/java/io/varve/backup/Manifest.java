@@ -2,13 +2,13 @@
 package io.varve.backup;
 
 import io.varve.backup.restic.Json;
-import io.varve.engine.Names;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.text.Names;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;

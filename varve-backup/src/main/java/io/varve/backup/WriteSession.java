@@ -5,7 +5,7 @@ import io.varve.backup.restic.Id;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
 import io.varve.backup.restic.WriterIndex;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 

@@ -20,7 +20,7 @@ import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -2,7 +2,7 @@
 package io.varve.catalog;
 
 import io.varve.engine.catalog.Catalog;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 
 final class MemoryCatalogTest extends CatalogContract {
   @Override

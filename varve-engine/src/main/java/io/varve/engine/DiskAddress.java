@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
+import io.varve.engine.text.Names;
 import org.jspecify.annotations.Nullable;
 
 /// `disk`, `pool/disk`, `disk@snapshot` or `pool/disk@snapshot`.

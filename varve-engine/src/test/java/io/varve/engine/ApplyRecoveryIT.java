@@ -6,7 +6,7 @@ import static io.varve.engine.TestBed.MIB;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.ApplySpec;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.DoctorSpec;

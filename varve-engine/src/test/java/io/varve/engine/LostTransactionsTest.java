@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.CatalogTx;
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;

@@ -7,8 +7,8 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.RescanSpec;

@@ -9,7 +9,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.FakeVm;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

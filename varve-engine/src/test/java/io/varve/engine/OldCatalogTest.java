@@ -7,7 +7,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobState;

@@ -3,7 +3,7 @@ package io.varve.engine;
 
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.JobView;

@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.IntentRow;
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorSpec;

@@ -8,7 +8,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.DiskSpec;
@@ -19,7 +19,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;

@@ -4,8 +4,8 @@ package io.varve.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.store.host.LocalHost;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanSpec;

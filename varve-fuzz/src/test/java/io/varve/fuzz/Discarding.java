@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.fuzz;
 
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.nio.ByteBuffer;
 
 /// Receives the ranges of a transfer, and checks only that they ascend.

@@ -7,8 +7,8 @@ import io.varve.image.WritableLayer;
 import io.varve.image.foreign.FileContent;
 import io.varve.image.foreign.ForeignCheck;
 import io.varve.image.foreign.ForeignFormats;
-import io.varve.image.storage.MemoryStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.util.List;
 

@@ -21,7 +21,7 @@ import io.varve.image.qcow2.crypto.IvGenerator;
 import io.varve.image.qcow2.crypto.KeyWork;
 import io.varve.image.qcow2.crypto.LuksInfo;
 import io.varve.image.qcow2.crypto.LuksOptions;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -15,7 +15,7 @@ import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
 import io.varve.image.qcow2.format.VarveIdentity;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;

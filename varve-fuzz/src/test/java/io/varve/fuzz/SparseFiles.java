@@ -3,9 +3,9 @@ package io.varve.fuzz;
 
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
-import io.varve.image.storage.MemoryStorage;
 import io.varve.image.storage.Storage;
 import io.varve.image.storage.StorageCapabilities;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;

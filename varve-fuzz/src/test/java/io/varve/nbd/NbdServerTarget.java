@@ -9,7 +9,7 @@ import io.varve.fuzz.Sandbox;
 import io.varve.fuzz.Seed;
 import io.varve.fuzz.Trial;
 import io.varve.image.BitmapException;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import io.varve.nbd.protocol.Command;
 import io.varve.nbd.protocol.Greeting;
 import io.varve.nbd.protocol.Option;

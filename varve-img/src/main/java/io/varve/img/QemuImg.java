@@ -3,9 +3,7 @@ package io.varve.img;
 
 import io.varve.img.command.Command;
 import io.varve.img.command.Commands;
-import io.varve.img.filter.MismatchError;
-import io.varve.img.open.Failures;
-import io.varve.img.open.UnwrittenException;
+import io.varve.img.program.Programs;
 import io.varve.img.text.HelpText;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -13,75 +11,26 @@ import java.util.List;
 
 /// The program `qemu-img`: finds the command and turns every failure into words and an exit code.
 public final class QemuImg {
-  /// What Java reads in the place of bytes that are no text.
-  private static final char UNREADABLE = '\ufffd';
-
   private QemuImg() {}
 
   /// Runs one command and ends the process with its exit code. The property `varve.name` has the
   /// name that messages begin with.
   public static void main(String[] arguments) {
     int exit = run(Console.system(System.getProperty("varve.name", "qemu-img")), arguments);
-    end(exit);
-  }
-
-  static void end(int exit) {
-    StartNotes.dropIfStale();
-    // All is written; nothing waits for a hook.
-    Runtime.getRuntime().halt(exit);
+    Programs.end(exit);
   }
 
   /// Runs one command and returns its exit code. Nothing is thrown.
   public static int run(Console console, String... arguments) {
     int exit =
-        guarded(
+        Programs.guarded(
             console,
             () -> {
-              requireText(arguments);
+              Programs.requireText(arguments);
               return dispatch(console, arguments);
             });
     console.finish();
     return exit;
-  }
-
-  /// Bytes that are no UTF-8 have become another name on the way here: a file would be made, or
-  /// looked for, that nobody meant.
-  static void requireText(String... arguments) throws ImgException {
-    for (String argument : arguments) {
-      if (argument.indexOf(UNREADABLE) >= 0) {
-        throw new ImgException(
-            "'" + argument + "' is not valid UTF-8, as names must be for Varve: rename the file");
-      }
-    }
-  }
-
-  /// A program, but for the words of its failures.
-  interface Run {
-    int run() throws ImgException, IOException;
-  }
-
-  /// Turns every failure into words and an exit code.
-  static int guarded(Console console, Run run) {
-    try {
-      return run.run();
-    } catch (ImgException e) {
-      report(console, e);
-      reportUnwritten(console, e);
-      return e.exit();
-    } catch (UnwrittenException e) {
-      e.lines().forEach(console::error);
-      return 0;
-    } catch (IOException e) {
-      console.error(Failures.words(e));
-      reportUnwritten(console, e);
-    } catch (MismatchError e) {
-      console.line(String.valueOf(e.getMessage()));
-    } catch (OutOfMemoryError e) {
-      console.error("out of memory: " + e.getMessage());
-    } catch (RuntimeException | StackOverflowError | LinkageError e) {
-      console.error(internal(e));
-    }
-    return 1;
   }
 
   private static int dispatch(Console console, String[] arguments)
@@ -134,35 +83,5 @@ public final class QemuImg {
   public static ImgException usage(Console console, String message) {
     return new ImgException(message)
         .withHint("Try '" + console.program() + " --help' for more information");
-  }
-
-  /// Says what could not be written when an image was closed because of `failure`.
-  private static void reportUnwritten(Console console, Throwable failure) {
-    for (Throwable each = failure; each != null; each = each.getCause()) {
-      for (Throwable beside : each.getSuppressed()) {
-        if (beside instanceof UnwrittenException unwritten) {
-          unwritten.lines().forEach(console::error);
-        }
-      }
-    }
-  }
-
-  /// Says what went wrong.
-  public static void report(Console console, ImgException e) {
-    console.error(e.text());
-    for (String message : e.messages()) {
-      console.error(message);
-    }
-    for (String hint : e.hints()) {
-      console.line(hint);
-    }
-  }
-
-  /// An error of the program itself: said in one line, and where it happened for the person who
-  /// mends it.
-  private static String internal(Throwable e) {
-    StackTraceElement[] stack = e.getStackTrace();
-    String where = stack.length == 0 ? "" : " (" + stack[0] + ")";
-    return "internal error: " + e + where;
   }
 }

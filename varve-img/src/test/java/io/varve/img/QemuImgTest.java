@@ -3,6 +3,7 @@ package io.varve.img;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.img.program.QemuIo;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -7,7 +7,7 @@ import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
-import io.varve.image.storage.ForwardingStorage;
+import io.varve.image.storage.internal.ForwardingStorage;
 import io.varve.nbd.protocol.Command;
 import io.varve.nbd.protocol.ErrorNumber;
 import io.varve.testkit.QemuTools;

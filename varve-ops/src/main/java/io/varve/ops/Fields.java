@@ -2,7 +2,7 @@
 package io.varve.ops;
 
 import io.varve.api.ApiException;
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import java.time.Duration;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;

@@ -7,7 +7,7 @@ import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.OpenFlag;
 import io.varve.ffi.SystemCallException;
-import io.varve.image.storage.FileErrors;
+import io.varve.image.storage.internal.FileErrors;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -16,7 +16,7 @@ import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.StoreReserve;
 import io.varve.engine.view.Internals;
-import io.varve.image.storage.StoreProbe;
+import io.varve.image.storage.internal.StoreProbe;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.testkit;
 
-import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.internal.ForwardingStorage;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;

@@ -2,7 +2,7 @@
 package io.varve.testkit;
 
 import io.varve.image.chain.Chain;
-import io.varve.image.op.UnitMerge;
+import io.varve.image.op.internal.UnitMerge;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.util.List;

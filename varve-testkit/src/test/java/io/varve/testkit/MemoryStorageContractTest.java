@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.testkit;
 
-import io.varve.image.storage.CountingStorage;
-import io.varve.image.storage.MemoryStorage;
 import io.varve.image.storage.Storage;
 import io.varve.image.storage.StorageCapabilities;
+import io.varve.image.storage.internal.CountingStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import org.junit.jupiter.api.Nested;
 
 class MemoryStorageContractTest {

@@ -8,7 +8,7 @@ import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.CheckReport;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import io.varve.testkit.QemuCheck;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;

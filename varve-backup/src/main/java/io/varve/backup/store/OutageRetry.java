@@ -4,7 +4,7 @@ package io.varve.backup.store;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.StoreException;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;

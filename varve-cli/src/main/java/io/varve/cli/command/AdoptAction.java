@@ -6,7 +6,7 @@ import io.varve.api.doctor.AdoptedFile;
 import io.varve.api.doctor.Adoption;
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;

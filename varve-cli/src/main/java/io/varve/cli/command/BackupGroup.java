@@ -18,7 +18,7 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.run.RunText;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@
 package io.varve.cli.command;
 
 import io.varve.cli.Terminal;
-import io.varve.engine.Names;
+import io.varve.engine.text.Names;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

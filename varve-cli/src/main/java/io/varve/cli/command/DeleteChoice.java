@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

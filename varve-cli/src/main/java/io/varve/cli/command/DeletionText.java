@@ -7,7 +7,7 @@ import io.varve.api.disk.DeletionReport;
 import io.varve.api.job.Job;
 import io.varve.api.job.JobState;
 import io.varve.cli.text.Words;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

@@ -11,7 +11,7 @@ import io.varve.api.data.ListChanges;
 import io.varve.api.data.StreamChanges;
 import io.varve.cli.UsageException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -7,7 +7,7 @@ import io.varve.api.disk.DiskDeletionPlan;
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.disk.PlanDiskDeletion;
 import io.varve.cli.text.Words;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

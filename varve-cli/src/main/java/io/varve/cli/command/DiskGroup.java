@@ -16,7 +16,7 @@ import io.varve.api.disk.ResizedDisk;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import io.varve.ops.Glob;
 import java.util.ArrayList;

@@ -14,7 +14,7 @@ import io.varve.api.disk.RegisterDisk;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import java.nio.file.Path;
 import java.util.ArrayList;

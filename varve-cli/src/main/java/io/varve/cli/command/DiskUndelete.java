@@ -10,7 +10,7 @@ import io.varve.api.disk.UndeleteDisk;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;

@@ -10,7 +10,7 @@ import io.varve.api.doctor.PoolFindings;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.cli.text.Table;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import io.varve.ops.Problems;
 import java.util.ArrayList;

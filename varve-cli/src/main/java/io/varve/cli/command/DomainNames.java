@@ -4,7 +4,7 @@ package io.varve.cli.command;
 import io.varve.api.ApiException;
 import io.varve.api.vm.ResolveVmList;
 import io.varve.api.vm.VmGroupOperations;
-import io.varve.engine.Names;
+import io.varve.engine.text.Names;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;

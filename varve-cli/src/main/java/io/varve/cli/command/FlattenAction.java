@@ -5,7 +5,7 @@ import io.varve.api.clone.CloneOperations;
 import io.varve.api.clone.FlattenClone;
 import io.varve.api.clone.Flattening;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;

@@ -11,7 +11,7 @@ import io.varve.api.job.JobState;
 import io.varve.api.job.ListJobs;
 import io.varve.api.job.RunJobs;
 import io.varve.api.job.SetJob;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

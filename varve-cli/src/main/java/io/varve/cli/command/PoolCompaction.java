@@ -7,7 +7,7 @@ import io.varve.api.pool.Compaction;
 import io.varve.api.pool.CompactionStep;
 import io.varve.api.pool.DeepDisk;
 import io.varve.api.pool.PoolOperations;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import java.util.ArrayList;
 import java.util.List;

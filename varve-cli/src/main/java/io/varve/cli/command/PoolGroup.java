@@ -21,7 +21,7 @@ import io.varve.api.pool.RescanPool;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import io.varve.ops.Problems;
 import java.io.IOException;

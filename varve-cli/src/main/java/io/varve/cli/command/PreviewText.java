@@ -6,7 +6,7 @@ import io.varve.api.disk.DeletionStep;
 import io.varve.api.disk.DiskDeletionPreview;
 import io.varve.api.disk.MergeDirection;
 import io.varve.cli.text.Words;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

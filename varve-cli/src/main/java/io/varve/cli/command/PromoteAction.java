@@ -3,7 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.api.clone.CloneOperations;
 import io.varve.api.clone.PromotedClone;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;

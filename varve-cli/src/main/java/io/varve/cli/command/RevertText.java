@@ -4,7 +4,7 @@ package io.varve.cli.command;
 import io.varve.api.snapshot.DeletedSnapshot;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.OriginalImage;
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

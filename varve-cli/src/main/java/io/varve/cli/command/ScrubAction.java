@@ -13,7 +13,7 @@ import io.varve.api.scrub.ScrubStatus;
 import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Problems;
 import java.io.IOException;
 import java.util.ArrayList;

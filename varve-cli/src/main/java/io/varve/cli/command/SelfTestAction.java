@@ -6,7 +6,7 @@ import io.varve.cli.UsageException;
 import io.varve.cli.selftest.Accelerator;
 import io.varve.cli.selftest.Report;
 import io.varve.cli.selftest.SelfTest;
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import io.varve.ops.json.AmbiguousUnits;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -4,7 +4,7 @@ package io.varve.cli.command;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveHome;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.server.DiskServer;
 import io.varve.server.ServeOptions;
 import io.varve.server.client.ServeLink;

@@ -14,7 +14,7 @@ import io.varve.cli.text.Style;
 import io.varve.cli.text.Table;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveHome;
-import io.varve.engine.model.PointInTime;
+import io.varve.engine.text.PointInTime;
 import io.varve.ops.ByteSize;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;

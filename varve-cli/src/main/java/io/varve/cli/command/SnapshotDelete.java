@@ -8,7 +8,7 @@ import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.snapshot.SnapshotSelection;
 import io.varve.cli.text.Words;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;

@@ -8,7 +8,7 @@ import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.snapshot.SnapshotOrder;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

@@ -25,7 +25,7 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.cli.text.Words;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import java.util.ArrayList;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import io.varve.ops.json.AmbiguousUnits;
 import java.time.Duration;
 import picocli.CommandLine.ITypeConverter;

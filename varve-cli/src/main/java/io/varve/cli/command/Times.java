@@ -2,7 +2,7 @@
 package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
-import io.varve.engine.model.PointInTime;
+import io.varve.engine.text.PointInTime;
 import io.varve.ops.json.AmbiguousUnits;
 import java.time.Instant;
 import java.time.ZoneId;

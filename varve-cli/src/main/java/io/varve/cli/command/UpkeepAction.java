@@ -9,7 +9,7 @@ import io.varve.api.schedule.UpkeepEvent;
 import io.varve.api.schedule.UpkeepEventKind;
 import io.varve.api.schedule.UpkeepReport;
 import io.varve.cli.text.ClosedOutputException;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Problems;
 import java.util.ArrayList;
 import java.util.List;

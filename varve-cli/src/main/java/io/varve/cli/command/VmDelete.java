@@ -13,7 +13,7 @@ import io.varve.api.vm.VmDeletionPreview;
 import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.cli.UsageException;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -18,7 +18,7 @@ import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;

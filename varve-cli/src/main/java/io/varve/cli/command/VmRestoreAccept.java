@@ -4,7 +4,7 @@ package io.varve.cli.command;
 import io.varve.api.recovery.AcceptRestore;
 import io.varve.api.recovery.AcceptedRestore;
 import io.varve.api.recovery.RestoreOperations;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;

@@ -14,7 +14,7 @@ import io.varve.api.recovery.RestoredVm;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import java.io.IOException;
 import java.time.Instant;

@@ -25,7 +25,7 @@ import io.varve.api.vm.VmRevertPreview;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.time.Duration;

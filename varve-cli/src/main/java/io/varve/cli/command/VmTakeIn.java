@@ -5,7 +5,7 @@ import io.varve.api.relocate.IntakeReport;
 import io.varve.api.relocate.IntakeSnapshot;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.TakeInVm;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;

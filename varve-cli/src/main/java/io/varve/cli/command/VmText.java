@@ -19,7 +19,7 @@ import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.cli.text.TreeLines;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import io.varve.ops.vm.VmAddresses;
 import java.time.Duration;

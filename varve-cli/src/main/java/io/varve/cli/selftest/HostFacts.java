@@ -2,7 +2,7 @@
 package io.varve.cli.selftest;
 
 import io.varve.api.system.Version;
-import io.varve.image.storage.FileSystemKind;
+import io.varve.image.storage.internal.FileSystemKind;
 import io.varve.ops.system.SystemHandlers;
 import java.io.IOException;
 import java.nio.file.Files;

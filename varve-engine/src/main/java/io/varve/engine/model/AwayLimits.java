@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.model;
 
+import io.varve.engine.text.TimeSpan;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;

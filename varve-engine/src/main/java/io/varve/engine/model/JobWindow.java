@@ -3,6 +3,7 @@ package io.varve.engine.model;
 
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.text.TimeOfDay;
 import java.time.LocalTime;
 
 /// The hours of the day in which a job may run, local time. A window may span midnight.

@@ -3,7 +3,7 @@ package io.varve.engine.replica;
 
 import io.varve.engine.replica.SnapshotContent.Extent;
 import io.varve.engine.vm.VmBackup;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.nio.ByteBuffer;
 import java.util.List;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.replica;
 
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

@@ -71,7 +71,7 @@ public interface SharedPools {
   /// @throws io.varve.engine.BusyException if another host owns one of its disks
   void unshare(String pool);
 
-  /// Replaces the members by which [io.varve.engine.policy.CapabilityPolicy] judges a shared pool.
-  /// Writes nothing if they are unchanged.
+  /// Replaces the members by which [io.varve.engine.internal.store.pool.CapabilityPolicy] judges a
+  /// shared pool. Writes nothing if they are unchanged.
   void setMembers(UUID pool, Set<String> hosts, Set<String> witnesses);
 }

@@ -4,6 +4,8 @@ package io.varve.engine.model;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.varve.engine.text.PointInTime;
+import io.varve.engine.text.TimeSpan;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;

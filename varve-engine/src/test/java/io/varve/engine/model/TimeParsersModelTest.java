@@ -4,6 +4,9 @@ package io.varve.engine.model;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.InvalidRequestException;
+import io.varve.engine.text.PointInTime;
+import io.varve.engine.text.TimeOfDay;
+import io.varve.engine.text.TimeSpan;
 import io.varve.testkit.SeededTest;
 import java.time.Duration;
 import java.time.Instant;

@@ -8,6 +8,7 @@ import static io.varve.engine.model.QuorumProfile.STRICT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.internal.store.pool.CapabilityPolicy;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import org.junit.jupiter.api.Test;

@@ -16,7 +16,7 @@ import io.varve.fuzz.Seed;
 import io.varve.fuzz.SparseFiles;
 import io.varve.fuzz.Trial;
 import io.varve.image.LayerFormat;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -10,7 +10,7 @@ import io.varve.image.LayerFormat;
 import io.varve.image.chain.map.MapEntry;
 import io.varve.image.chain.map.Stretch;
 import io.varve.image.storage.Storage;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;

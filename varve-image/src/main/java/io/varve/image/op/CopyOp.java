@@ -3,6 +3,9 @@ package io.varve.image.op;
 
 import io.varve.image.WritableLayer;
 import io.varve.image.chain.Chain;
+import io.varve.image.op.internal.ConvertOp;
+import io.varve.image.op.internal.ConvertOptions;
+import io.varve.image.op.internal.StepException;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.util.List;

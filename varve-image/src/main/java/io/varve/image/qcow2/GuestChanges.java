@@ -4,7 +4,7 @@ package io.varve.image.qcow2;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.WritableLayer.ZeroMode;
-import io.varve.image.qcow2.bitmap.BitmapStore;
+import io.varve.image.qcow2.bitmap.internal.BitmapStore;
 import io.varve.image.qcow2.io.ImageParts;
 import io.varve.image.qcow2.io.ZeroWriter;
 import java.io.IOException;

@@ -5,7 +5,7 @@ import io.varve.ffi.IoVector;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerExtent;
-import io.varve.image.qcow2.bitmap.BitmapStore;
+import io.varve.image.qcow2.bitmap.internal.BitmapStore;
 import io.varve.image.qcow2.io.ClusterWriter.HostRange;
 import io.varve.image.qcow2.io.DataPath;
 import io.varve.image.qcow2.io.ImageParts;

@@ -9,7 +9,7 @@ import io.varve.image.LayerFormat;
 import io.varve.image.Preallocation;
 import io.varve.image.ReadOnlyImageException;
 import io.varve.image.WritableLayer;
-import io.varve.image.qcow2.bitmap.BitmapStore;
+import io.varve.image.qcow2.bitmap.internal.BitmapStore;
 import io.varve.image.qcow2.compress.ClusterDecoder;
 import io.varve.image.qcow2.compress.ClusterEncoder;
 import io.varve.image.qcow2.format.Header;

@@ -10,7 +10,7 @@ import io.varve.image.qcow2.alloc.CountParts;
 import io.varve.image.qcow2.alloc.DroppedClusters;
 import io.varve.image.qcow2.alloc.FreshClusters;
 import io.varve.image.qcow2.alloc.Refcounts;
-import io.varve.image.qcow2.bitmap.BitmapStore;
+import io.varve.image.qcow2.bitmap.internal.BitmapStore;
 import io.varve.image.qcow2.crypto.Luks;
 import io.varve.image.qcow2.crypto.LuksInfo;
 import io.varve.image.qcow2.format.FeatureBits;

@@ -3,8 +3,8 @@ package io.varve.image.sparse;
 
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
-import io.varve.image.diff.DiffOp;
 import io.varve.image.diff.RangeSink;
+import io.varve.image.diff.internal.DiffOp;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.util.List;

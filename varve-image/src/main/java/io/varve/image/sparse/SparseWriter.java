@@ -3,8 +3,8 @@ package io.varve.image.sparse;
 
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
-import io.varve.image.diff.DiffApplier;
-import io.varve.image.storage.Zeros;
+import io.varve.image.diff.internal.DiffApplier;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

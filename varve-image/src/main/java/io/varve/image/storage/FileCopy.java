@@ -3,6 +3,9 @@ package io.varve.image.storage;
 
 import io.varve.ffi.IoMemory;
 import io.varve.ffi.SystemCallException;
+import io.varve.image.storage.internal.FileErrors;
+import io.varve.image.storage.internal.IoFallback;
+import io.varve.image.storage.internal.Ranges;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

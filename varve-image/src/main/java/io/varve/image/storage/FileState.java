@@ -3,6 +3,7 @@ package io.varve.image.storage;
 
 import io.varve.ffi.FileStat;
 import io.varve.ffi.SystemCallException;
+import io.varve.image.storage.internal.FileErrors;
 import java.io.IOException;
 import java.nio.file.Path;
 

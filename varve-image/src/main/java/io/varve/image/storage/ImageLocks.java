@@ -5,6 +5,7 @@ import io.varve.ffi.FileLocks;
 import io.varve.ffi.SystemCallException;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.LockMode.Permission;
+import io.varve.image.storage.internal.FileErrors;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;

@@ -8,7 +8,7 @@ import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.LayerFormat;
 import io.varve.image.WritableLayer;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

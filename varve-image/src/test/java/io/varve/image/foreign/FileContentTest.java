@@ -3,7 +3,7 @@ package io.varve.image.foreign;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -9,7 +9,7 @@ import io.varve.image.GuestOffset;
 import io.varve.image.ImageException;
 import io.varve.image.Layer;
 import io.varve.image.LayerFormat;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -12,7 +12,7 @@ import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
 import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.qcow2.compress.ClusterPacker;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.Arrays;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.WritableLayer.ZeroMode;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;

@@ -16,7 +16,7 @@ import io.varve.image.ReadOnlyImageException;
 import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.qcow2.DirtyBitmaps.DirtyRange;
 import io.varve.image.qcow2.bitmap.BitmapState;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;

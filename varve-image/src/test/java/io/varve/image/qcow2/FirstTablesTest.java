@@ -5,6 +5,7 @@ import static io.varve.image.qcow2.TestImages.fill;
 import static io.varve.image.qcow2.TestImages.layer;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.image.op.internal.FirstTables;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;

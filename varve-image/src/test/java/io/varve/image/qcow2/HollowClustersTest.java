@@ -4,10 +4,10 @@ package io.varve.image.qcow2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.qcow2.metadata.EntryTable;
-import io.varve.image.storage.CountingStorage;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.internal.CountingStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

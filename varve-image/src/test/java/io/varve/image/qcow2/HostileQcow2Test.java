@@ -11,7 +11,7 @@ import io.varve.image.GuestOffset;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.format.BitmapDirectoryEntry;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;

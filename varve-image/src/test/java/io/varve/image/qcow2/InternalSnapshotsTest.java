@@ -13,7 +13,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.qcow2.InternalSnapshot.Lineage;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.NoSuchElementException;

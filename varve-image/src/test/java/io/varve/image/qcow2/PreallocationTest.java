@@ -18,7 +18,7 @@ import io.varve.image.LayerExtent;
 import io.varve.image.Preallocation;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.qcow2.check.CheckReport;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.Test;

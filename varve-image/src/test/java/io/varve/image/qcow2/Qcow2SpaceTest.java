@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
-import io.varve.image.storage.ForwardingStorage;
-import io.varve.image.storage.MemoryStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.internal.ForwardingStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 

@@ -10,7 +10,7 @@ import static io.varve.image.qcow2.TestImages.read;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.qcow2.check.CheckReport;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.params.ParameterizedTest;

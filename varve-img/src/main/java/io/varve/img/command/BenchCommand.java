@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.command;
 
-import io.varve.image.op.BenchOp;
+import io.varve.image.op.internal.BenchOp;
 import io.varve.img.Console;
 import io.varve.img.ImgException;
 import io.varve.img.QemuImg;

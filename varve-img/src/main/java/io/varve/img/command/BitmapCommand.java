@@ -6,7 +6,6 @@ import io.varve.image.qcow2.DirtyBitmaps;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.img.Console;
 import io.varve.img.ImgException;
-import io.varve.img.QemuImg;
 import io.varve.img.args.GetOpt;
 import io.varve.img.args.LongOption;
 import io.varve.img.args.Sizes;
@@ -14,6 +13,7 @@ import io.varve.img.open.ImageSpec;
 import io.varve.img.open.Images;
 import io.varve.img.open.OpenHow;
 import io.varve.img.open.OpenedImage;
+import io.varve.img.program.Programs;
 import io.varve.img.text.HelpText;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -100,7 +100,7 @@ final class BitmapCommand implements Command {
       }
       return 0;
     } catch (ImgException e) {
-      QemuImg.report(console, e);
+      Programs.report(console, e);
       return e.exit();
     }
   }

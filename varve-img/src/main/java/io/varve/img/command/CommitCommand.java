@@ -2,8 +2,8 @@
 package io.varve.img.command;
 
 import io.varve.image.chain.Chain;
-import io.varve.image.op.CommitOp;
-import io.varve.image.op.StepException;
+import io.varve.image.op.internal.CommitOp;
+import io.varve.image.op.internal.StepException;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.img.Console;
 import io.varve.img.ImgException;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.command;
 
-import io.varve.image.op.CompareOp;
-import io.varve.image.op.CompareResult;
-import io.varve.image.op.CompareResult.Outcome;
-import io.varve.image.op.StepException;
+import io.varve.image.op.internal.CompareOp;
+import io.varve.image.op.internal.CompareResult;
+import io.varve.image.op.internal.CompareResult.Outcome;
+import io.varve.image.op.internal.StepException;
 import io.varve.img.Console;
 import io.varve.img.ImgException;
 import io.varve.img.QemuImg;

@@ -3,9 +3,9 @@ package io.varve.img.command;
 
 import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
-import io.varve.image.op.ConvertOp;
-import io.varve.image.op.ConvertOptions;
-import io.varve.image.op.StepException;
+import io.varve.image.op.internal.ConvertOp;
+import io.varve.image.op.internal.ConvertOptions;
+import io.varve.image.op.internal.StepException;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.Storage;
 import io.varve.img.Console;

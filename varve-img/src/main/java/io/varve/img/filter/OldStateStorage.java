@@ -2,8 +2,8 @@
 package io.varve.img.filter;
 
 import io.varve.image.UnsupportedImageException;
-import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.internal.ForwardingStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.filter;
 
-import io.varve.image.op.Throttle;
+import io.varve.image.op.internal.Throttle;
 
 /// Lets through so many bytes, or requests, a second, a tenth of a second's worth at once.
 public final class RateLimit implements Throttle {

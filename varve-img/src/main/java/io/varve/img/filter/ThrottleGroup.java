@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.filter;
 
-import io.varve.image.op.Throttle;
+import io.varve.image.op.internal.Throttle;
 import io.varve.img.ImgException;
 import java.util.Map;
 

@@ -3,8 +3,8 @@ package io.varve.img.measure;
 
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
-import io.varve.image.op.BlockStatus;
-import io.varve.image.op.StatusReader;
+import io.varve.image.op.internal.BlockStatus;
+import io.varve.image.op.internal.StatusReader;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.img.ImgException;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.open;
 
-import io.varve.image.storage.ForwardingStorage;
+import io.varve.image.storage.internal.ForwardingStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

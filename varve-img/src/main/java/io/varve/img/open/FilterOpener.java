@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.open;
 
-import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.internal.ForwardingStorage;
 import io.varve.img.ImgException;
 import io.varve.img.args.OptionTree;
 import io.varve.img.create.OptionValues;

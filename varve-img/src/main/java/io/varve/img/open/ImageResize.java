@@ -11,7 +11,7 @@ import io.varve.image.qcow2.format.Geometry;
 import io.varve.image.qcow2.format.Limits;
 import io.varve.image.raw.RawLayer;
 import io.varve.image.storage.FileStorage;
-import io.varve.image.storage.SlicedStorage;
+import io.varve.image.storage.internal.SlicedStorage;
 import io.varve.img.ImgException;
 import java.io.IOException;
 

@@ -2,7 +2,7 @@
 package io.varve.img.open;
 
 import io.varve.image.LayerFormat;
-import io.varve.image.op.BlockStatus;
+import io.varve.image.op.internal.BlockStatus;
 import io.varve.nbd.Export;
 import io.varve.nbd.NbdClient;
 import java.io.IOException;

@@ -5,7 +5,7 @@ import io.varve.ffi.SystemCallException;
 import io.varve.image.CorruptImageException;
 import io.varve.image.ImageException;
 import io.varve.image.UnsupportedImageException;
-import io.varve.image.op.StepException;
+import io.varve.image.op.internal.StepException;
 import io.varve.img.Console;
 import java.io.IOException;
 

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.ffi.SystemCallException;
-import io.varve.image.storage.MemoryStorage;
 import io.varve.image.storage.NoSpaceException;
 import io.varve.image.storage.Storage;
 import io.varve.image.storage.StorageEvent;
+import io.varve.image.storage.internal.MemoryStorage;
 import io.varve.img.ImgException;
 import io.varve.img.args.OptionTree;
 import java.io.IOException;

@@ -4,7 +4,7 @@ package io.varve.img.filter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import io.varve.img.ImgException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

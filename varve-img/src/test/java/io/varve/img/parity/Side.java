@@ -3,7 +3,7 @@ package io.varve.img.parity;
 
 import io.varve.img.Console;
 import io.varve.img.QemuImg;
-import io.varve.img.QemuIo;
+import io.varve.img.program.QemuIo;
 import io.varve.testkit.ToolRun;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.img.Console;
 import io.varve.img.QemuImg;
-import io.varve.img.QemuIo;
-import io.varve.img.QemuNbd;
+import io.varve.img.program.QemuIo;
+import io.varve.img.program.QemuNbd;
 import io.varve.testkit.UnixSocket;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

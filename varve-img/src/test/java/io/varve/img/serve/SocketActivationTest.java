@@ -3,7 +3,7 @@ package io.varve.img.serve;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.img.QemuNbd;
+import io.varve.img.program.QemuNbd;
 import io.varve.testkit.Tools;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -3,8 +3,8 @@ package io.varve.ops.copy;
 
 import io.varve.api.copy.Transfer;
 import io.varve.engine.model.CopyOutcome;
-import io.varve.engine.model.Count;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.text.Count;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.CopyKind;
 import java.util.function.LongFunction;

@@ -5,7 +5,7 @@ import io.varve.api.AdminOnly;
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.Secret;
-import io.varve.engine.Names;
+import io.varve.engine.text.Names;
 import io.varve.ops.Glob;
 import io.varve.ops.json.AmbiguousUnits;
 import io.varve.ops.json.RecordFields;

@@ -5,7 +5,7 @@ import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.backup.Repositories;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.engine.view.OwnJobs.Deferred;
 import io.varve.engine.view.OwnJobs.Deferred.Kind;
 import io.varve.ops.OperationContext;

@@ -10,7 +10,7 @@ import io.varve.backup.Repositories;
 import io.varve.backup.RepositoryDrive;
 import io.varve.backup.UnusedSpace;
 import io.varve.backup.store.S3Settings;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;

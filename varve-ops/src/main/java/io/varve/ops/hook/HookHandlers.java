@@ -9,7 +9,7 @@ import io.varve.api.hook.HookOperations;
 import io.varve.api.hook.MailTarget;
 import io.varve.api.hook.NameHook;
 import io.varve.api.hook.SetHook;
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;

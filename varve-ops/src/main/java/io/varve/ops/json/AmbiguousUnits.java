@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.json;
 
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Matcher;

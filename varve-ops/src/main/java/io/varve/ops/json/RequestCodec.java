@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
-import io.varve.engine.model.PointInTime;
+import io.varve.engine.text.PointInTime;
 import java.lang.reflect.RecordComponent;
 import java.net.URLEncoder;
 import java.time.Instant;

@@ -2,8 +2,8 @@
 package io.varve.ops.peer;
 
 import io.varve.api.ApiException;
-import io.varve.engine.Names;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.text.Names;
 import io.varve.image.words.ShellWord;
 
 /// Checks the destinations that requests name.

@@ -7,7 +7,7 @@ import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
-import io.varve.engine.model.TimeOfDay;
+import io.varve.engine.text.TimeOfDay;
 import io.varve.engine.view.Mirrors;
 import io.varve.ops.Enums;
 import io.varve.ops.peer.Destinations;

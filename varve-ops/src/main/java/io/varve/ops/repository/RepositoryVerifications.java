@@ -6,7 +6,7 @@ import io.varve.backup.ReadBackSchedule;
 import io.varve.backup.Repositories;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import java.io.IOException;

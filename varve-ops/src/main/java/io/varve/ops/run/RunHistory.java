@@ -9,7 +9,7 @@ import io.varve.api.run.Run;
 import io.varve.api.run.RunMessage;
 import io.varve.api.run.RunState;
 import io.varve.api.run.RunVm;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.schedule;
 
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.text.Names;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.LocalDrive;

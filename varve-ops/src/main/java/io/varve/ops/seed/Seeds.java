@@ -3,7 +3,7 @@ package io.varve.ops.seed;
 
 import io.varve.api.ApiException;
 import io.varve.api.vm.CloneVm;
-import io.varve.engine.Names;
+import io.varve.engine.text.Names;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;

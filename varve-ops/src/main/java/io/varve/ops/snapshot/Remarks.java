@@ -2,9 +2,9 @@
 package io.varve.ops.snapshot;
 
 import io.varve.api.ApiException;
-import io.varve.engine.Names;
-import io.varve.engine.model.PointInTime;
 import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.text.Names;
+import io.varve.engine.text.PointInTime;
 import io.varve.ops.OperationContext;
 import java.time.Instant;
 import java.time.ZoneId;

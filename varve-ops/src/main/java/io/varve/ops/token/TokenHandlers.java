@@ -7,7 +7,7 @@ import io.varve.api.token.CreateToken;
 import io.varve.api.token.IssuedToken;
 import io.varve.api.token.Token;
 import io.varve.api.token.TokenOperations;
-import io.varve.engine.model.PointInTime;
+import io.varve.engine.text.PointInTime;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.chain.Chain;
 import io.varve.image.raw.RawLayer;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import io.varve.nbd.ChainExport;
 import io.varve.nbd.Export;
 import io.varve.testkit.Seed;

@@ -11,7 +11,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.PoolSpec;
 import io.varve.ops.OpsBed;
 import io.varve.ops.auth.Caller;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.view.Internals;
 import java.nio.file.Path;

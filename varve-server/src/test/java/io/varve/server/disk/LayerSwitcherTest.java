@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.serve.ClientProcess;

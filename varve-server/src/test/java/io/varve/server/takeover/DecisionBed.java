@@ -3,7 +3,7 @@ package io.varve.server.takeover;
 
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.view.Internals;
 import io.varve.server.takeover.MemoryCluster.State;

@@ -4,6 +4,8 @@ package io.varve.image.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.image.storage.internal.Directories;
+import io.varve.image.storage.internal.StoreProbe;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.Stamp;

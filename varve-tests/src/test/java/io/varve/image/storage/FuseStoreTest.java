@@ -3,6 +3,7 @@ package io.varve.image.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.image.storage.internal.FolderFlush;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;

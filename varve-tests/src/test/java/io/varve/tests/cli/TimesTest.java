@@ -3,7 +3,7 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.model.PointInTime;
+import io.varve.engine.text.PointInTime;
 import io.varve.tests.vm.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;

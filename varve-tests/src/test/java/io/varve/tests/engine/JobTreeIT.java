@@ -11,7 +11,7 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DiskSpec;

@@ -7,7 +7,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DeletePreview.Direction;
 import io.varve.engine.model.DiskSpec;

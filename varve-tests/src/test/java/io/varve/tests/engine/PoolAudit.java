@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.TreeNode;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import io.varve.testkit.QemuCheck;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ReferenceDisk;

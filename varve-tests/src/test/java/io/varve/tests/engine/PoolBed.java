@@ -10,7 +10,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.Catalog;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DiskSpec;

@@ -7,7 +7,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.JobState;

@@ -8,7 +8,7 @@ import io.varve.image.Below;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerExtent;
-import io.varve.image.qcow2.FirstTables;
+import io.varve.image.op.internal.FirstTables;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;

@@ -17,7 +17,7 @@ import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.NoSpaceException;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.Stamp;
 import java.io.IOException;

@@ -12,7 +12,7 @@ import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.CheckReport;
 import io.varve.image.qcow2.check.Qcow2Check;
-import io.varve.image.storage.ForwardingStorage;
+import io.varve.image.storage.internal.ForwardingStorage;
 import io.varve.testkit.CrashImage;
 import io.varve.testkit.CrashStorage;
 import io.varve.testkit.Fault;

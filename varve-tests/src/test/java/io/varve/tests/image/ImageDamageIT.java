@@ -8,7 +8,7 @@ import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
-import io.varve.image.op.ImageDamage;
+import io.varve.image.op.internal.ImageDamage;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.image;
 
-import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.storage.internal.ForwardingStorage;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -12,8 +12,8 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.ScopeType;
 
-/// The commands of `varve` under all their names, with the options and arguments that the
-/// reference shows.
+/// The commands of `varve` under all their names, with the options and arguments that the reference
+/// shows.
 final class CommandFacts {
   private CommandFacts() {}
 
@@ -32,7 +32,9 @@ final class CommandFacts {
         add(handedDown ? command + " ..." : command, option, lines);
       }
     }
-    spec.positionalParameters().stream().filter(parameter -> !parameter.hidden()).forEach(parameter -> add(command, parameter, lines));
+    spec.positionalParameters().stream()
+        .filter(parameter -> !parameter.hidden())
+        .forEach(parameter -> add(command, parameter, lines));
     if (spec.subcommands().isEmpty() && spec.args().stream().noneMatch(ArgSpec::required)) {
       lines.add(command + ": needs no argument");
     }

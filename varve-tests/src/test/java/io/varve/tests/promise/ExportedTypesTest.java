@@ -26,10 +26,13 @@ class ExportedTypesTest {
   private static final Pattern IMPORT = Pattern.compile("import (io\\.varve\\.[\\w.]+);");
 
   /// Only Varve's own modules use these. In another package, they would need public access to the
-  /// locks and metadata of `Chain` and `Qcow2Layer`.
+  /// locks, descriptors and metadata of `Chain`, `FileStorage` and `Qcow2Layer`.
   private static final Set<String> SHARE_PRIVATE_STATE =
       Set.of(
+          "FileCopy",
+          "ImageUse",
           "LayersBelow",
+          "OtherReaders",
           "Qcow2Amend",
           "Qcow2Description",
           "Qcow2Intake",
@@ -64,9 +67,7 @@ class ExportedTypesTest {
             type.getAllRawInterfaces().stream(),
             type.getRawSuperclass().stream(),
             type.getEnclosingClass().stream(),
-            Stream.of(type.reflect().getClasses())
-                .filter(product::contain)
-                .map(product::get),
+            Stream.of(type.reflect().getClasses()).filter(product::contain).map(product::get),
             type.getMembers().stream()
                 .filter(member -> isVisible(member.getModifiers()))
                 .map(JavaMember::getAllInvolvedRawTypes)

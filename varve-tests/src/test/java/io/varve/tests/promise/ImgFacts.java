@@ -3,7 +3,7 @@ package io.varve.tests.promise;
 
 import io.varve.img.Console;
 import io.varve.img.QemuImg;
-import io.varve.img.QemuIo;
+import io.varve.img.program.QemuIo;
 import io.varve.tests.Checkout;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.promise;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,5 +37,4 @@ class ReleasedProgramTest {
   void requestsAndResultsKeepTheirFields() throws ReflectiveOperationException {
     Released.verify("operations.txt", OperationFacts.all());
   }
-
 }

@@ -5,7 +5,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmImages;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

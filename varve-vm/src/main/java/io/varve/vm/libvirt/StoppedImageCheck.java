@@ -6,7 +6,7 @@ import io.varve.image.ImageException;
 import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
-import io.varve.image.op.ImageDamage;
+import io.varve.image.op.internal.ImageDamage;
 import io.varve.image.storage.ImageUse;
 import io.varve.image.storage.LockMode;
 import io.varve.image.words.ShellWord;

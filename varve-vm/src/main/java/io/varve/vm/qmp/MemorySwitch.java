@@ -5,7 +5,7 @@ import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import io.varve.vm.MemoryBudget;
 import io.varve.vm.SaveWatchdog;
 import java.io.IOException;

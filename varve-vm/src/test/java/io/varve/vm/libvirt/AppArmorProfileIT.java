@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtConnection;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;

@@ -5,7 +5,7 @@ import io.varve.ffi.IoVector;
 import io.varve.ffi.aio.IoRing;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.Storage;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import io.varve.image.storage.io.FileIo;
 import io.varve.image.storage.io.RingPool;
 import java.io.IOException;

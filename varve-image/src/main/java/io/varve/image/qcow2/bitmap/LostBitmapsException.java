@@ -10,7 +10,7 @@ public final class LostBitmapsException extends IOException {
 
   private final String step;
 
-  LostBitmapsException(String file, String step, IOException cause) {
+  public LostBitmapsException(String file, String step, IOException cause) {
     super(file + ": " + step, cause);
     this.step = step;
   }

@@ -17,6 +17,6 @@
 /// | changes | nothing | the same |
 /// | an operation on bitmaps, closing | new clusters, tables, directory; flush; header; old ones freed | all bitmaps as before, or all as after |
 ///
-/// [io.varve.image.qcow2.bitmap.BitmapStore] does that; [io.varve.image.qcow2.bitmap.BitmapData]
-/// holds bits.
+/// [io.varve.image.qcow2.bitmap.internal.BitmapStore] does that;
+/// [io.varve.image.qcow2.bitmap.internal.BitmapData] holds bits.
 package io.varve.image.qcow2.bitmap;

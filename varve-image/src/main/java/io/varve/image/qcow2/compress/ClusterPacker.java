@@ -2,7 +2,7 @@
 package io.varve.image.qcow2.compress;
 
 import io.varve.ffi.IoMemory;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 

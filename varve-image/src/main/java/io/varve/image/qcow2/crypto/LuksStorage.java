@@ -2,9 +2,9 @@
 package io.varve.image.qcow2.crypto;
 
 import io.varve.image.qcow2.io.DataCipher;
-import io.varve.image.storage.ForwardingStorage;
 import io.varve.image.storage.Storage;
 import io.varve.image.storage.StorageCapabilities;
+import io.varve.image.storage.internal.ForwardingStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.locks.ReadWriteLock;

@@ -8,7 +8,7 @@ import io.varve.image.qcow2.compress.ClusterDecoder;
 import io.varve.image.qcow2.format.Geometry;
 import io.varve.image.qcow2.format.L2Entry;
 import io.varve.image.storage.Storage;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

@@ -10,7 +10,7 @@ import io.varve.image.qcow2.metadata.EntryTable;
 import io.varve.image.qcow2.metadata.ImageDamage;
 import io.varve.image.qcow2.metadata.WriteStage;
 import io.varve.image.qcow2.redo.RedoRecord;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

@@ -12,7 +12,7 @@ import io.varve.image.qcow2.format.L2Entry;
 import io.varve.image.qcow2.format.SubclusterBitmap;
 import io.varve.image.qcow2.metadata.EntryTable;
 import io.varve.image.storage.Storage;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

@@ -7,7 +7,7 @@ import io.varve.image.LayerExtent;
 import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.qcow2.alloc.Loss;
 import io.varve.image.qcow2.format.Geometry;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 

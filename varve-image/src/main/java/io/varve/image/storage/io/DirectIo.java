@@ -6,7 +6,7 @@ import io.varve.ffi.Fd;
 import io.varve.ffi.IoMemory;
 import io.varve.ffi.IoVector;
 import io.varve.ffi.SystemCallException;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;

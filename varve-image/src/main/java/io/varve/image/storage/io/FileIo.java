@@ -9,7 +9,7 @@ import io.varve.ffi.IoMemory;
 import io.varve.ffi.IoVector;
 import io.varve.ffi.SystemCallException;
 import io.varve.ffi.aio.IoRing;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

@@ -9,7 +9,7 @@ import io.varve.image.UnsupportedImageException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.check.CheckReport.Verdict;
 import io.varve.image.qcow2.format.FeatureBits;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;

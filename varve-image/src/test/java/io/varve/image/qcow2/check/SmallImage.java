@@ -3,8 +3,8 @@ package io.varve.image.qcow2.check;
 
 import io.varve.image.qcow2.format.Header;
 import io.varve.image.qcow2.format.HeaderBuilder;
-import io.varve.image.storage.MemoryStorage;
 import io.varve.image.storage.StorageCapabilities;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.function.UnaryOperator;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.image.EncryptionException;
-import io.varve.image.storage.ForwardingStorage;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.ForwardingStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;

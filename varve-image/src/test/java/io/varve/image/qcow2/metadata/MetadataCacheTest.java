@@ -3,8 +3,8 @@ package io.varve.image.qcow2.metadata;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.image.storage.CountingStorage;
-import io.varve.image.storage.MemoryStorage;
+import io.varve.image.storage.internal.CountingStorage;
+import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.junit.jupiter.api.BeforeEach;

@@ -9,7 +9,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDisk;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

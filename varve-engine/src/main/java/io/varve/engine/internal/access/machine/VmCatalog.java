@@ -2,7 +2,6 @@
 package io.varve.engine.internal.access.machine;
 
 import io.varve.engine.AlreadyExistsException;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -13,6 +12,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.text.Names;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;

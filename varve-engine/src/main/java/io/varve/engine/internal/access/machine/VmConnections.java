@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.access.machine;
 
-import io.varve.engine.Names;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.file.RecordFolder;
 import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Waits;
+import io.varve.engine.text.Names;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;

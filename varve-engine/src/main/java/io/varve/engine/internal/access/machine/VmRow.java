@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.access.machine;
 
-import io.varve.engine.Names;
 import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.row.FieldReader;
 import io.varve.engine.internal.store.row.FieldWriter;
 import io.varve.engine.internal.store.row.RowType;
+import io.varve.engine.text.Names;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;

@@ -3,7 +3,6 @@ package io.varve.engine.internal.admin.cluster;
 
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
@@ -29,6 +28,7 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.text.Names;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.admin.core;
 
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Upkeep;
@@ -27,6 +26,7 @@ import io.varve.engine.model.AdoptSpec;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.text.Names;
 import java.util.HashSet;
 import java.util.Set;
 

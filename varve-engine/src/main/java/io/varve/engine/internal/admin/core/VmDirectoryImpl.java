@@ -3,7 +3,6 @@ package io.varve.engine.internal.admin.core;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
@@ -26,6 +25,7 @@ import io.varve.engine.internal.store.row.RowTable;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.VmDirectory;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.doctor;
 
-import io.varve.engine.Names;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -11,6 +10,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.ComputeSnapshots;
 import io.varve.engine.internal.store.tree.Layers;
+import io.varve.engine.text.Names;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.qcow2.format.VarveIdentity.Role;

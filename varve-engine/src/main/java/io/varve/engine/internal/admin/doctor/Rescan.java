@@ -3,7 +3,6 @@ package io.varve.engine.internal.admin.doctor;
 
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
@@ -36,6 +35,7 @@ import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.RescanReport;
 import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.text.Names;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.upgrade;
 
-import io.varve.engine.Names;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.protection.replication.source.FollowFiles;
@@ -9,8 +8,9 @@ import io.varve.engine.internal.store.metadata.MigrationStep;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.SetAside;
-import io.varve.engine.model.Count;
-import io.varve.image.storage.Directories;
+import io.varve.engine.text.Count;
+import io.varve.engine.text.Names;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -3,7 +3,7 @@ package io.varve.engine.internal.disk.core;
 
 import io.varve.engine.model.GuestIo;
 import io.varve.engine.model.HostIo;
-import io.varve.image.storage.IoCounts;
+import io.varve.image.storage.internal.IoCounts;
 import java.util.concurrent.atomic.LongAdder;
 
 /// Counts guest requests. Thread-safe.

@@ -5,7 +5,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
-import io.varve.image.diff.DiffOp;
+import io.varve.image.diff.internal.DiffOp;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;

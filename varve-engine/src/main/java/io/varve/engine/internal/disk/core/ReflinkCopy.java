@@ -3,9 +3,9 @@ package io.varve.engine.internal.disk.core;
 
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
-import io.varve.image.op.BlockStatus;
 import io.varve.image.op.Progress;
-import io.varve.image.op.StatusReader;
+import io.varve.image.op.internal.BlockStatus;
+import io.varve.image.op.internal.StatusReader;
 import io.varve.image.qcow2.Qcow2Intake;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.sparse.SparseWriter;

@@ -16,7 +16,7 @@ import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.ChainExtent;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.image.storage.IoCounters;
+import io.varve.image.storage.internal.IoCounters;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.disk.diff;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.open.Sources;
@@ -17,11 +16,12 @@ import io.varve.engine.internal.store.tree.Policy;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.ApplySpec;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.text.Names;
 import io.varve.image.chain.Chain;
-import io.varve.image.diff.DiffApplier;
-import io.varve.image.diff.DiffHeader;
-import io.varve.image.diff.DiffReader;
-import io.varve.image.diff.DiskDigest;
+import io.varve.image.diff.internal.DiffApplier;
+import io.varve.image.diff.internal.DiffHeader;
+import io.varve.image.diff.internal.DiffReader;
+import io.varve.image.diff.internal.DiskDigest;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;

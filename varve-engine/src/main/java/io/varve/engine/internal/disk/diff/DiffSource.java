@@ -21,7 +21,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
-import io.varve.image.diff.DiffOp;
+import io.varve.image.diff.internal.DiffOp;
 import io.varve.image.qcow2.InternalSnapshot;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.disk.diff;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
@@ -12,8 +11,9 @@ import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
-import io.varve.image.diff.DiffHeader;
-import io.varve.image.diff.DiskDigest;
+import io.varve.engine.text.Names;
+import io.varve.image.diff.internal.DiffHeader;
+import io.varve.image.diff.internal.DiskDigest;
 import java.io.IOException;
 import java.util.UUID;
 import java.util.function.Predicate;

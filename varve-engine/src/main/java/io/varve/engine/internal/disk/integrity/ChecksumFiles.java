@@ -8,7 +8,7 @@ import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.internal.store.pool.PoolAccess;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.Layers;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

@@ -23,7 +23,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
-import io.varve.engine.model.Count;
+import io.varve.engine.text.Count;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerExtent;

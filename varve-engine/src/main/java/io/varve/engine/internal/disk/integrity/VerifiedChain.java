@@ -10,7 +10,7 @@ import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
 import io.varve.image.sparse.SparseChain;
-import io.varve.image.storage.Zeros;
+import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

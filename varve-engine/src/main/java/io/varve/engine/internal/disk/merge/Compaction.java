@@ -25,7 +25,7 @@ import io.varve.engine.model.CompactionPlan.Step;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
-import io.varve.image.op.MergeCost;
+import io.varve.image.op.internal.MergeCost;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;

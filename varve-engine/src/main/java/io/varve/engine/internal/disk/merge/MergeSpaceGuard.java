@@ -6,9 +6,9 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.JobWaitException;
 import io.varve.engine.internal.store.pool.PoolDirectory;
-import io.varve.image.op.ClusterMerge;
-import io.varve.image.op.LayerMerge;
-import io.varve.image.op.MergeCost;
+import io.varve.image.op.internal.ClusterMerge;
+import io.varve.image.op.internal.LayerMerge;
+import io.varve.image.op.internal.MergeCost;
 import java.io.IOException;
 
 /// Handles merges on a nearly full file system. A merge normally frees space only after it has

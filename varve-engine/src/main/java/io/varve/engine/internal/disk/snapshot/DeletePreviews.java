@@ -16,7 +16,7 @@ import io.varve.engine.model.DeletePreview.Action;
 import io.varve.engine.model.DeletePreview.Direction;
 import io.varve.engine.model.DeletePreview.Step;
 import io.varve.engine.model.NodeRole;
-import io.varve.image.op.MergeCost;
+import io.varve.image.op.internal.MergeCost;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;

@@ -3,7 +3,6 @@ package io.varve.engine.internal.disk.snapshot;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -16,6 +15,7 @@ import io.varve.engine.internal.store.lifecycle.RestoreHoldRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.text.Names;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,13 +3,13 @@ package io.varve.engine.internal.disk.snapshot;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.text.Names;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

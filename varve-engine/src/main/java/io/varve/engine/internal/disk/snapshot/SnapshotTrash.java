@@ -25,7 +25,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.SnapshotView;
-import io.varve.engine.model.TimeSpan;
+import io.varve.engine.text.TimeSpan;
 import io.varve.engine.view.NameWithId;
 import io.varve.image.qcow2.Qcow2Space;
 import io.varve.image.storage.FileAccess;

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.disk.snapshot;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Snapshots;
@@ -47,6 +46,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.NameWithId;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.InternalSnapshot;

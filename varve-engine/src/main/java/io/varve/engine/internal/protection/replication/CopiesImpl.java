@@ -3,7 +3,6 @@ package io.varve.engine.internal.protection.replication;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
@@ -30,6 +29,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.engine.view.VmSchedules;
 import java.io.Closeable;

@@ -4,7 +4,7 @@ package io.varve.engine.internal.protection.replication;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.replica.SnapshotChanges;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Objects;

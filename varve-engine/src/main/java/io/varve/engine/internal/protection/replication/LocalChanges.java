@@ -11,7 +11,7 @@ import io.varve.engine.internal.store.pool.ReadRate;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import io.varve.image.op.Progress;
 import io.varve.image.sparse.RecordedRanges;
 import java.io.IOException;

@@ -19,7 +19,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.chain.ChainExtent;
-import io.varve.image.diff.DiskDigest;
+import io.varve.image.diff.internal.DiskDigest;
 import io.varve.image.sparse.SparseChain;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -5,7 +5,7 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.store.pool.Problems;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;

@@ -10,7 +10,7 @@ import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -3,7 +3,6 @@ package io.varve.engine.internal.protection.replication;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
@@ -26,6 +25,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotChanges;
+import io.varve.engine.text.Names;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;

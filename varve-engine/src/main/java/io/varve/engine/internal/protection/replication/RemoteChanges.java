@@ -3,7 +3,7 @@ package io.varve.engine.internal.protection.replication;
 
 import io.varve.engine.internal.disk.integrity.IncomingChecksums;
 import io.varve.engine.replica.SnapshotChanges;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Objects;

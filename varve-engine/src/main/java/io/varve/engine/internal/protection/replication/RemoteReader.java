@@ -16,7 +16,7 @@ import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;

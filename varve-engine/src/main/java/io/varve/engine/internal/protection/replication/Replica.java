@@ -2,7 +2,6 @@
 package io.varve.engine.internal.protection.replication;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -20,6 +19,7 @@ import io.varve.engine.internal.store.tree.Beneath;
 import io.varve.engine.internal.store.tree.DiskChanges;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.text.Names;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

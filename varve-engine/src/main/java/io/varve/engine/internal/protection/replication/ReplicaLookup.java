@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication;
 
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
@@ -12,6 +11,7 @@ import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.Beneath;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.text.Names;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;

@@ -3,7 +3,6 @@ package io.varve.engine.internal.protection.replication;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -28,6 +27,7 @@ import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.text.Names;
 import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -3,7 +3,7 @@ package io.varve.engine.internal.protection.replication;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
+import io.varve.engine.text.Names;
 import java.time.Instant;
 import java.util.List;
 import java.util.UUID;

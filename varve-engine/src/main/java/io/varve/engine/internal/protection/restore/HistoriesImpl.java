@@ -2,7 +2,6 @@
 package io.varve.engine.internal.protection.restore;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -38,6 +37,7 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.text.Names;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;

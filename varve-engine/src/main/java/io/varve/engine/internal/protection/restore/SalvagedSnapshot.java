@@ -8,7 +8,7 @@ import io.varve.engine.replica.DataEstimate;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.replica.SnapshotContent.Extent;
-import io.varve.image.diff.DiffReader;
+import io.varve.image.diff.internal.DiffReader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -3,7 +3,6 @@ package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
@@ -30,6 +29,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;

@@ -14,7 +14,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.SetAside;
 import io.varve.image.qcow2.format.VarveIdentity;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import io.varve.image.threads.Together;
 import java.io.Closeable;
 import java.io.IOException;

@@ -2,12 +2,12 @@
 package io.varve.engine.internal.store.lifecycle;
 
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.text.Names;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;

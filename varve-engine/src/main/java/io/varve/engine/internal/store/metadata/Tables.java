@@ -27,7 +27,8 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Rows in memory: those of one log, or of a [io.varve.engine.catalog.MemoryCatalog].
+/// Rows in memory: those of one log, or of a
+/// [io.varve.engine.internal.store.metadata.MemoryCatalog].
 ///
 /// A transaction changes a [#fork], and rolls back by discarding it. Tables that have been forked
 /// or shared with other threads never change again.

@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.model.StoreReserve;
 import io.varve.image.op.Progress;
-import io.varve.image.storage.StoreProbe;
+import io.varve.image.storage.internal.StoreProbe;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

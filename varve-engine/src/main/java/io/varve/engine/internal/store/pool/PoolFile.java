@@ -7,7 +7,7 @@ import io.varve.engine.model.StoreReserve;
 import io.varve.ffi.Fd;
 import io.varve.ffi.OpenFlag;
 import io.varve.ffi.SystemCallException;
-import io.varve.image.storage.FileErrors;
+import io.varve.image.storage.internal.FileErrors;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

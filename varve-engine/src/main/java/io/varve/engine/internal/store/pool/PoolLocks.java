@@ -9,7 +9,7 @@ import io.varve.ffi.FileLocks;
 import io.varve.ffi.OpenFlag;
 import io.varve.ffi.SystemCallException;
 import io.varve.ffi.internal.SharedFile;
-import io.varve.image.storage.FileSystemKind;
+import io.varve.image.storage.internal.FileSystemKind;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;

@@ -5,7 +5,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.file.HangGuard;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

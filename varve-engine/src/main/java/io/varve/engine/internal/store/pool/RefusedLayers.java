@@ -3,7 +3,7 @@ package io.varve.engine.internal.store.pool;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

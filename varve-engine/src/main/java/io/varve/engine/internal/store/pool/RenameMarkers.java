@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.store.pool;
 
-import io.varve.engine.Names;
-import io.varve.image.storage.Directories;
+import io.varve.engine.text.Names;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.store.pool;
 
-import io.varve.image.storage.Directories;
 import io.varve.image.storage.NoSpaceException;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryNotEmptyException;

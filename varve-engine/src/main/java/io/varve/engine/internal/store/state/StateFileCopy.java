@@ -3,7 +3,7 @@ package io.varve.engine.internal.store.state;
 
 import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.vm.VariablesFile;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

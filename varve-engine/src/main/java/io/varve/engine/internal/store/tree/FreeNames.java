@@ -3,7 +3,6 @@ package io.varve.engine.internal.store.tree;
 
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DamagedException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
@@ -14,6 +13,7 @@ import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.text.Names;
 import io.varve.image.CorruptImageException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.Qcow2Layer;

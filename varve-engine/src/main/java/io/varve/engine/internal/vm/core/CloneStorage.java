@@ -2,7 +2,6 @@
 package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -11,6 +10,7 @@ import io.varve.engine.internal.store.tree.Policy;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.policy.Verb;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.VmTemplates;
 import java.io.IOException;
 import java.util.List;

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.attach.OwnerRows;
@@ -20,6 +19,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;

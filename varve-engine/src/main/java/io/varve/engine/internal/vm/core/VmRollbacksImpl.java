@@ -2,7 +2,6 @@
 package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.RegisteredVm;
@@ -22,6 +21,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.text.Names;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmRollbacks;

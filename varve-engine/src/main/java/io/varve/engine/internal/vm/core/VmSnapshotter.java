@@ -2,7 +2,6 @@
 package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
@@ -41,6 +40,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.text.Names;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.SwitchOutcome;
 import java.io.IOException;

@@ -3,7 +3,6 @@ package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskMoment;
-import io.varve.engine.Names;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.access.guard.Definitions;
 import io.varve.engine.internal.access.machine.Machine;
@@ -35,6 +34,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;

@@ -12,7 +12,7 @@ import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

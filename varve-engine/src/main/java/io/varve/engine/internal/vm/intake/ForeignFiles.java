@@ -2,7 +2,7 @@
 package io.varve.engine.internal.vm.intake;
 
 import io.varve.engine.internal.store.pool.LayerFiles;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

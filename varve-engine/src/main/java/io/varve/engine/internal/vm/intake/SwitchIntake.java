@@ -26,7 +26,7 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.image.storage.Directories;
+import io.varve.image.storage.internal.Directories;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;

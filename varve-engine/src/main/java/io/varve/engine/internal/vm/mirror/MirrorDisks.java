@@ -3,7 +3,6 @@ package io.varve.engine.internal.vm.mirror;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
@@ -29,6 +28,7 @@ import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.DiskSpec;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmBackup;
 import io.varve.image.op.Progress;

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.vm.relocate;
 
 import io.varve.engine.InvalidRequestException;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -12,6 +11,7 @@ import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolFile;
 import io.varve.engine.model.AdoptSpec;
+import io.varve.engine.text.Names;
 import io.varve.image.BackingChainException;
 import io.varve.image.BackingReference;
 import io.varve.image.LayerFormat;

@@ -3,7 +3,6 @@ package io.varve.engine.internal.vm.relocate;
 
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -33,6 +32,7 @@ import io.varve.engine.internal.vm.mirror.MirrorDisks;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.text.Names;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.EngineConfig;
 import io.varve.engine.ProgressListener;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;

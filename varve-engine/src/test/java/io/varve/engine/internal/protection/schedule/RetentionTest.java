@@ -4,7 +4,7 @@ package io.varve.engine.internal.protection.schedule;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.EngineConfig;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.DomainNeeds;
 import io.varve.engine.model.Keep;

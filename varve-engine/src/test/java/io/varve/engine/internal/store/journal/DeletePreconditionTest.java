@@ -8,7 +8,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.DomainNeeds;

@@ -10,7 +10,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
-import io.varve.engine.catalog.MemoryCatalog;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.EngineConfig;
 import io.varve.engine.StepHook;
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolFile;

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.CatalogTx;
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.model.PoolKind;

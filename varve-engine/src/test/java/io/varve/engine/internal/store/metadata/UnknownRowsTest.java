@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.store.row.RowType;
 import io.varve.engine.model.RescanSpec;
 import java.io.IOException;

@@ -2,8 +2,8 @@
 package io.varve.engine.internal.store.pool;
 
 import io.varve.engine.EngineConfig;
-import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.store.metadata.MemoryCatalog;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.image.qcow2.Qcow2CreateOptions;

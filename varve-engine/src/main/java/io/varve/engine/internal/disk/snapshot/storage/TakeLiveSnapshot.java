@@ -31,7 +31,7 @@ import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.ffi.Fd;
 import io.varve.ffi.SystemCallException;
-import io.varve.image.qcow2.FirstTables;
+import io.varve.image.op.internal.FirstTables;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;

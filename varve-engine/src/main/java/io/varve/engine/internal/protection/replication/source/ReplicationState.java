@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication.source;
 
-import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
@@ -25,6 +24,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.text.Names;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.time.Instant;
