@@ -51,7 +51,8 @@ module io.varve.image {
       io.varve.img;
   exports io.varve.image.qcow2.format to
       io.varve.engine,
-      io.varve.img;
+      io.varve.img,
+      io.varve.ops;
   exports io.varve.image.sparse to
       io.varve.engine;
   exports io.varve.image.storage.internal to

@@ -48,10 +48,9 @@
 ///
 /// - [io.varve.image.chain.Chain]: reading and writing a disk through its layers
 /// - [io.varve.image.qcow2.Qcow2Layer]: one qcow2 file, its snapshots, its bitmaps
-/// - `io.varve.image.op`: work across whole disks: copy, compare, merge
-/// - `io.varve.image.storage`: files, devices and memory; implement
-///   [io.varve.image.storage.Storage] for a custom back end
-/// - `io.varve.image.qcow2.format`: the on-disk structures
+/// - [io.varve.image.op.CopyOp]: copying a whole disk
+/// - `io.varve.image.storage`: files and devices; implement [io.varve.image.storage.Storage] for a
+///   custom back end
 ///
 /// ## General rules
 ///

@@ -9,7 +9,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.testkit.UpwardMerge;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -20,6 +19,7 @@ import org.junit.jupiter.api.Test;
 class UnitMergeTest {
   private static final int CLUSTER = 64 << 10;
   private static final int MIB = 1 << 20;
+  private static final LayerMerge.Listener IGNORE = (_, _, _) -> {};
 
   private static byte[] all(Chain chain) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate((int) chain.size());
@@ -58,26 +58,26 @@ class UnitMergeTest {
   }
 
   @Test
-  void theTopReadsTheSameWithoutThePulledLayer() throws IOException {
+  void theTopReadsTheSameWithoutTheMergedLayer() throws IOException {
     Layers layers = Layers.make();
     byte[] before = all(layers.chain());
 
-    UpwardMerge.run(layers.chain(), 1);
+    merge(layers).run(0, IGNORE);
 
     assertThat(Arrays.equals(all(layers.without()), before)).isTrue();
     assertThat(Arrays.equals(all(layers.chain()), before)).isTrue();
   }
 
   @Test
-  void pullingAgainMovesNothing() throws IOException {
+  void mergingAgainMovesNothing() throws IOException {
     Layers layers = Layers.make();
-    UpwardMerge.run(layers.chain(), 1);
+    merge(layers).run(0, IGNORE);
 
     merge(layers).run(0, (bytes, _, _) -> assertThat(bytes).isZero());
   }
 
   @Test
-  void aStoppedPullLeavesTheDiskAsItReadsAndCanBeFinished() throws IOException {
+  void aStoppedMergeLeavesTheDiskAsItReadsAndCanBeFinished() throws IOException {
     Layers layers = Layers.make();
     byte[] before = all(layers.chain());
     LayerMerge.Listener stop =
@@ -89,16 +89,16 @@ class UnitMergeTest {
 
     assertThatThrownBy(() -> merge(layers).run(0, stop)).isInstanceOf(CancellationException.class);
     assertThat(Arrays.equals(all(layers.chain()), before)).isTrue();
-    UpwardMerge.run(layers.chain(), 1);
+    merge(layers).run(0, IGNORE);
     assertThat(Arrays.equals(all(layers.without()), before)).isTrue();
   }
 
   @Test
-  void pullingAllLayersMakesTheTopStandAlone() throws IOException {
+  void mergingAllLayersMakesTheTopStandAlone() throws IOException {
     Layers layers = Layers.make();
     byte[] before = all(layers.chain());
 
-    UpwardMerge.run(layers.chain(), 2);
+    UnitMerge.of(layers.chain(), List.of(layers.top, layers.middle, layers.base), 0).run(0, IGNORE);
 
     assertThat(Arrays.equals(all(Chain.of(List.of(layers.top))), before)).isTrue();
   }
