@@ -109,5 +109,7 @@ public enum ProblemCode {
   /// The file system of a pool or a repository hangs.
   NOT_RESPONDING,
   /// The heap limit or the host's available memory is too small.
-  OUT_OF_MEMORY
+  OUT_OF_MEMORY,
+  /// Another host runs a version of Varve that is too old, or that lacks the operation.
+  HOST_OUTDATED
 }

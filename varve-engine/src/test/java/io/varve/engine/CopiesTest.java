@@ -9,7 +9,6 @@ import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
-import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
@@ -19,7 +18,6 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
-import java.io.DataOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -27,7 +25,6 @@ import java.io.PipedInputStream;
 import java.io.PipedOutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -35,10 +32,8 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Random;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -244,28 +239,6 @@ class CopiesTest {
   }
 
   @Test
-  @Tag("slow")
-  void aPartialStreamOfAnOlderSenderResumesUnlessItDiffers() throws Exception {
-    writeNoise(6 * MIB);
-    snapshot("one");
-    ReplicaLink older = new ReplicaLink(here, there).withoutTrees();
-    assertThatThrownBy(() -> older.breakingAfter(4L * MIB).send("a"))
-        .isInstanceOf(StoreException.class);
-    assertThat(older.send("a").resumedBytes()).isGreaterThan(3L * MIB);
-
-    here.write("a", 0, 1, 6 * MIB);
-    assertThatThrownBy(() -> older.breakingAfter(4L * MIB).send("a"))
-        .isInstanceOf(StoreException.class);
-    Path part = TestBed.files(there.folder.resolve("receiving")).getFirst();
-    byte[] bytes = Files.readAllBytes(part);
-    bytes[1000]++;
-    Files.write(part, bytes);
-
-    assertThat(older.send("a").resumedBytes()).isZero();
-    assertThat(there.readAll("a")).isEqualTo(here.readAll("a"));
-  }
-
-  @Test
   void whatBothSidesHaveIsHeldHereUntilThereIsSomethingNewer() throws Exception {
     snapshot("one");
     send();
@@ -327,14 +300,11 @@ class CopiesTest {
     for (String words :
         List.of(
             "GET / HTTP/1.1\n",
-            "take a\n",
-            "take a x y 0 kept now one\n",
-            "part ../../etc/passwd -\n",
-            "have ../a\n",
+            "put a\n",
+            "put a - ../../etc/passwd - % one 1 false % 1\nchanges 512 0 0 00 true\n",
+            "rename ../a - b\n",
             "x".repeat(100_000),
-            "take a 00000000-0000-0000-0000-000000000001 - 5 kept now one\n",
-            "take a 00000000-0000-0000-0000-000000000001 - 0 kept now one\n"
-                + "\u007f\u0000\u0000\u0000")) {
+            "settings a -\n\u007f\u0000\u0000\u0000")) {
       ByteArrayOutputStream out = new ByteArrayOutputStream();
       byte[] in = words.getBytes(StandardCharsets.UTF_8);
       String refusal = "";
@@ -350,7 +320,8 @@ class CopiesTest {
 
   @Test
   void aRefusalControlsNoTerminal() {
-    byte[] words = "varve-copy 1\nrefused BUSY no%1B[2J wait%07\n".getBytes(StandardCharsets.UTF_8);
+    byte[] words =
+        "varve-copy 1 settings\nrefused BUSY no%1B[2J wait%07\n".getBytes(StandardCharsets.UTF_8);
     Copies.Connection connection =
         here.varve
             .copies()
@@ -364,8 +335,9 @@ class CopiesTest {
   @Test
   void strangeAnswersAreNoErrorOfThisSide() {
     snapshot("one");
-    for (String answer : List.of("copy", "copy one name", "end\npart x -", "end\npart")) {
-      byte[] words = ("varve-copy 1\n" + answer + "\n").getBytes(StandardCharsets.UTF_8);
+    for (String answer : List.of("copy", "copy one name", "end", "end old x -")) {
+      byte[] words =
+          ("varve-copy 1 settings\ncurrent 0 %\n" + answer + "\n").getBytes(StandardCharsets.UTF_8);
       Copies.Connection connection =
           here.varve
               .copies()
@@ -380,63 +352,33 @@ class CopiesTest {
   @Test
   void aReceiverOfOneDiskTakesNoOther() {
     ByteArrayOutputStream out = new ByteArrayOutputStream();
-    byte[] in = "have b\nhave a\nbye\n".getBytes(StandardCharsets.UTF_8);
+    byte[] in =
+        "locate a %s%%2F%1$s 0 -\nhave b -\nhave a -\nbye\n"
+            .formatted(new UUID(1, 1))
+            .getBytes(StandardCharsets.UTF_8);
     there.varve.copies().receive(TestBed.POOL, "a", new ByteArrayInputStream(in), out);
     assertThat(out.toString(StandardCharsets.UTF_8).lines())
         .satisfiesExactly(
             line ->
                 assertThat(line)
                     .isEqualTo("varve-copy 1 clones trees generations checksums settings"),
+            line -> assertThat(line).startsWith("current"),
             line -> assertThat(line).startsWith("refused NOT_ALLOWED_HERE"),
             line -> assertThat(line).isEqualTo("end new"));
   }
 
-  /// A sender of another make: sends a snapshot as one of a schedule, taken at a time of its
-  /// choice.
-  private void push(@Nullable String base, String name, Instant taken) throws IOException {
-    assertThat(push("a", base, base, name, taken)).contains("done");
-  }
-
-  /// @param claimed the base that the request names, while the stream starts from `base`
-  private String push(
-      String as, @Nullable String claimed, @Nullable String base, String name, Instant taken)
-      throws IOException {
-    UUID id = here.varve.snapshots().show(at("a@" + name)).id();
-    Object from = claimed == null ? "-" : here.varve.snapshots().show(at("a@" + claimed)).id();
-    ByteArrayOutputStream stream = new ByteArrayOutputStream();
-    here.varve
-        .diffs()
-        .send(base == null ? null : at("a@" + base), at("a@" + name), DiffSpec.USUAL, stream);
-    ByteArrayOutputStream words = new ByteArrayOutputStream();
-    DataOutputStream out = new DataOutputStream(words);
-    out.writeBytes("part %s %s%n".formatted(id, from));
-    out.writeBytes("take %s %s %s 0 scheduled %s %s%n".formatted(as, id, from, taken, name));
-    out.writeInt(stream.size());
-    stream.writeTo(out);
-    out.writeInt(0);
-    ByteArrayOutputStream answer = new ByteArrayOutputStream();
-    there.varve.copies().receive("p", null, new ByteArrayInputStream(words.toByteArray()), answer);
-    return answer.toString(StandardCharsets.UTF_8);
-  }
-
-  @Test
-  void aStreamIsCheckedWhateverTheSenderAskedBefore() throws Exception {
-    snapshot("one");
-    push(null, "one", TestBed.START);
-    there.varve.clones().fast(at("a@one"), "own");
-    here.write("a", 0, 1, 512);
-    snapshot("two");
-    assertThat(push("own", "one", "one", "two", TestBed.START)).contains("not+a+replica");
-    assertThat(push("a", "one", null, "two", TestBed.START)).contains("DAMAGED_STREAM");
-    assertThat(push("a", null, null, "two", TestBed.START)).contains("DISK_EXISTS");
-    assertThat(there.read("own", 0)).isZero();
-    assertThat(names(there)).containsExactly("one");
+  /// Sends the new snapshot as one of a schedule, with a time of the sender's choice.
+  private void push(Instant taken) {
+    String dated = "$1 %d true %% %1$d\n".formatted(taken.toEpochMilli());
+    new ReplicaLink(here, there)
+        .filtered(text -> text.replaceFirst("^(put .*) \\d+ false % \\d+\n", dated))
+        .sendAll("disk:a", Copies.Snapshotting.NEVER);
   }
 
   @Test
   void aSenderCannotDateASnapshotIntoTheFuture() throws Exception {
     snapshot("one");
-    push(null, "one", Instant.parse("2099-01-01T00:00:00Z"));
+    push(Instant.parse("2099-01-01T00:00:00Z"));
     there.changeRows(tx ->
         assertThat(RemarkRow.ROWS.in(tx, tx.pools().getFirst().id()).list())
             .singleElement()
@@ -474,29 +416,22 @@ class CopiesTest {
   }
 
   @Test
-  void aSnapshotOfAPersonThatIsSentAgainStaysThatPersons() throws Exception {
-    snapshot("one");
-    here.write("a", 0, 1, 512);
-    snapshot("two");
-    send();
-    push(null, "one", Instant.EPOCH);
-    push("one", "two", Instant.EPOCH);
-    upkeepThere("1");
-    assertThat(names(there)).containsExactly("one", "two");
-  }
-
-  @Test
   void aSenderCannotPushOutTheDaysBefore() throws Exception {
     Instant day = TestBed.START.truncatedTo(ChronoUnit.DAYS).minus(5, ChronoUnit.DAYS);
-    String last = null;
     for (int i = 0; i < 6; i++) {
       here.write("a", 0, i + 1, 512);
       snapshot("s" + i);
       // Three days, and then the same ones again, an hour later.
       Instant taken = day.plus(i % 3, ChronoUnit.DAYS).plus(10 + i / 3, ChronoUnit.HOURS);
-      push(last, "s" + i, taken);
-      last = "s" + i;
+      push(taken);
     }
+    Instant newest = day.plus(2, ChronoUnit.DAYS).plus(10, ChronoUnit.HOURS);
+    there.changeRows(tx ->
+        assertThat(RemarkRow.ROWS.in(tx, tx.pools().getFirst().id()).list())
+            .extracting(row -> row.mark().taken())
+            .hasSize(6)
+            .filteredOn(taken -> taken.isBefore(newest))
+            .hasSize(2));
     upkeepThere("3d");
     assertThat(names(there)).contains("s0", "s1");
   }

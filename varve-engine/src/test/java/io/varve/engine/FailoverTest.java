@@ -77,29 +77,6 @@ class FailoverTest {
     assertThat(fresh.read("again", 0)).isEqualTo(2);
   }
 
-  @Test
-  void theOldHostIsRefusedWithTheProtocolsOfEarlierVersions() {
-    failOver();
-
-    assertRefused(ProblemCode.DISK_EXISTS, () -> fromOld.withoutTrees().send("web"));
-    assertRefused(ProblemCode.DISK_EXISTS, () -> fromOld.withoutGenerations().send("web"));
-    // An earlier sender always claims the replica.
-    assertThat(takeOver(fromOld.withoutGenerations()).failed()).isNotEmpty();
-
-    assertThat(vault.read("web", 0)).isEqualTo(2);
-  }
-
-  @Test
-  void anEarlierSenderThatLacksTheCurrentSnapshotCannotClaim() {
-    try (TestBed third = new TestBed(root.resolve("third")).withPool()) {
-      ReplicaLink link = new ReplicaLink(third, vault).withoutGenerations();
-      link.restore("web", "web");
-      failOver();
-
-      assertRefused(ProblemCode.DISK_EXISTS, () -> link.send("web"));
-    }
-  }
-
   private ReplicaLink.Results takeOver(ReplicaLink link) {
     Copies.Run run = old.varve.copies().begin(List.of("p/web"), Copies.Snapshotting.IF_CHANGED);
     run.takeOver();

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.Cadence;
-import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
@@ -125,25 +124,6 @@ class ReplicaFollowsTest {
   }
 
   @Test
-  void anOlderPeerFollowsARevertThroughANewSnapshot() {
-    ReplicaLink older = link.withoutTrees();
-    assertThat(older.send("a").warnings())
-        .hasSize(4)
-        .asString()
-        .contains("times", "generations", "checksums", "policies");
-    here.varve.snapshots().revert(at("a@good"), null);
-    CopyOutcome outcome = older.send("a");
-    assertThat(outcome.warnings()).anyMatch(each -> each.contains("to another branch"));
-    assertThat(there.read("a", 0)).isEqualTo(1);
-    assertThat(there.varve.snapshots().show(at("a@" + outcome.snapshot())).parent())
-        .as("an older receiver only moves along one branch")
-        .isEqualTo("broken");
-    change(here, "a", 3, "upgraded");
-    assertThat(link.send("a").sent()).containsExactly("upgraded");
-    assertThat(there.read("a", 0)).isEqualTo(3);
-  }
-
-  @Test
   void aReplicaAndItsFollowRecordFollowARename() {
     link.send("a");
     here.varve.copies().follow("a", ReplicaLink.TO, true);
@@ -153,14 +133,6 @@ class ReplicaFollowsTest {
     assertThat(link.send("b").sent()).containsExactly("three");
     assertThat(there.varve.disks().list(null)).extracting(DiskView::name).containsExactly("b");
     assertThat(here.varve.copies().follow("b", ReplicaLink.TO, false)).isTrue();
-  }
-
-  @Test
-  void anOlderReceiverGetsARenamedDiskAgain() {
-    link.withoutTrees().send("a");
-    here.varve.disks().rename(at("a"), "b");
-    assertThat(link.withoutTrees().send("b").warnings().getFirst()).contains("cannot rename");
-    assertThat(there.read("b", 0)).isEqualTo(2);
   }
 
   @Test
@@ -274,14 +246,12 @@ class ReplicaFollowsTest {
     change(there.withDisk("own", MIB), "own", 5, "released");
     there.varve.clones().fast(at("a@good"), "own-clone");
     here.withDisk("other", MIB);
-    for (ReplicaLink each : List.of(link, link.withoutTrees())) {
-      for (String name : List.of("own", "own-clone")) {
-        assertThatThrownBy(() -> each.send("a", name, "there:p/" + name))
-            .hasMessageContaining("is not a replica");
-      }
-      assertThatThrownBy(() -> each.send("other", "a", "there:p/a"))
-          .hasMessageContaining("is the replica of p/a");
+    for (String name : List.of("own", "own-clone")) {
+      assertThatThrownBy(() -> link.send("a", name, "there:p/" + name))
+          .hasMessageContaining("is not a replica");
     }
+    assertThatThrownBy(() -> link.send("other", "a", "there:p/a"))
+        .hasMessageContaining("is the replica of p/a");
     try (TestBed second = new TestBed(root.resolve("second")).withPool().withDisk("a", MIB)) {
       assertThatThrownBy(() -> new ReplicaLink(second, there).send("a"))
           .hasMessageContaining("in another pool");

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
@@ -56,24 +54,6 @@ final class ReplicaLink {
     this.filter = filter;
     this.name = name;
     this.limit = limit;
-  }
-
-  /// The same link without the `trees` feature: each side takes the other for an older version. The
-  /// sender may use only the requests that such a receiver knows.
-  ReplicaLink withoutTrees() {
-    return filtered(text -> {
-      assertThat(text).doesNotMatch("(?s)(put|state|label|head|rename|claim|locate|succeed) .*");
-      return text.replaceFirst("^(varve-copy 1 clones) .*", "$1")
-          .replaceAll(" [0-9a-f-]{36}%2F[0-9a-f-]{36}\n", "\n");
-    });
-  }
-
-  /// The same link to a receiver that has `trees` and no later feature.
-  ReplicaLink withoutGenerations() {
-    return filtered(text -> {
-      assertThat(text).doesNotMatch("(?s)(locate|succeed) .*");
-      return text.replaceFirst("^(varve-copy 1 clones) .*", "$1 trees");
-    });
   }
 
   /// Changes each write of either side, as ISO 8859-1 text.

@@ -218,18 +218,27 @@ class ReplicaTransferTest {
     ByteArrayOutputStream request = new ByteArrayOutputStream();
     UUID id = new UUID(1, 1);
     request.write(
-        "put a %s%%2F%1$s %1$s - %% one 1 false %% 1\nchanges %d 0 %d 00\n"
+        "put a %s%%2F%1$s %1$s - %% one 1 false %% 1\nchanges %d 0 %d 00 true\n"
             .formatted(id, size, announced)
             .getBytes(UTF_8));
     for (String frame : frames.split(" ", -1)) {
       String[] fields = frame.split(":", -1);
-      long length = Long.parseLong(fields[2]);
-      ByteBuffer bytes = ByteBuffer.allocate(21 + (fields[0].equals("D") ? (int) length : 0));
-      bytes.put((byte) frame.charAt(0)).putLong(Long.parseLong(fields[1])).putLong(length);
-      CRC32C crc = new CRC32C();
-      crc.update(bytes.array(), 0, bytes.capacity() - 4);
-      request.write(bytes.putInt(bytes.capacity() - 4, (int) crc.getValue()).array());
+      int length = fields[0].equals("D") ? Integer.parseInt(fields[2]) : 0;
+      request.write(
+          frame(
+              frame.charAt(0),
+              Long.parseLong(fields[1]),
+              Long.parseLong(fields[2]),
+              new byte[length]));
     }
+    // A checksum file without entries.
+    ByteBuffer checksums =
+        ByteBuffer.allocate(64).put("VARVSUM1".getBytes(UTF_8)).putLong(40, size);
+    seal(checksums.array(), 56);
+    seal(checksums.array(), 60);
+    request.write("checksums 64\n".getBytes(UTF_8));
+    request.write(frame('D', 0, 64, checksums.array()));
+    request.write(frame('E', 0, 1, new byte[0]));
     ByteArrayOutputStream answers = new ByteArrayOutputStream();
 
     try {
@@ -243,5 +252,19 @@ class ReplicaTransferTest {
 
     assertThat(answers.toString(UTF_8)).contains(answer);
     assertThat(there.varve.disks().list(null)).hasSize(answer.equals("done") ? 1 : 0);
+  }
+
+  private static byte[] frame(char type, long offset, long length, byte[] data) {
+    ByteBuffer bytes = ByteBuffer.allocate(21 + data.length);
+    bytes.put((byte) type).putLong(offset).putLong(length).put(data);
+    seal(bytes.array(), bytes.position());
+    return bytes.array();
+  }
+
+  /// Stores the CRC32C of the first `length` bytes after them.
+  private static void seal(byte[] bytes, int length) {
+    CRC32C crc = new CRC32C();
+    crc.update(bytes, 0, length);
+    ByteBuffer.wrap(bytes).putInt(length, (int) crc.getValue());
   }
 }

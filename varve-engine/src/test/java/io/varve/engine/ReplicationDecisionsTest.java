@@ -165,24 +165,6 @@ class ReplicationDecisionsTest {
   }
 
   @Test
-  void anOlderReceiverThatCannotFollowARevertIsAProblem() {
-    ReplicaLink older = link.withoutTrees();
-    older.send("a");
-    CopyOutcome unchanged = older.send("a");
-    assertThat(unchanged.problem()).isNull();
-    assertThat(unchanged.warnings()).noneMatch(each -> each.contains("another branch"));
-    assertThat(here.varve.copies().list().getFirst().behind()).isZero();
-    here.varve.snapshots().revert(at("a@one"), null);
-    older.sendAll("disk:a", Copies.Snapshotting.NEVER);
-    assertThat(here.varve.copies().list().getFirst().problem()).contains("another branch");
-    older.send("a");
-    assertThat(there.read("a", 0)).isEqualTo(1);
-    there.varve.disks().delete(at("a"), true);
-    older.send("a");
-    assertThat(losses()).hasSize(1);
-  }
-
-  @Test
   void aBranchAndACloneStartFromWhatTheReceiverHas() {
     link.send("a");
     here.varve.snapshots().revert(at("a@one"), null);

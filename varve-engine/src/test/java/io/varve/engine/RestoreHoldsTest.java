@@ -105,16 +105,4 @@ class RestoreHoldsTest {
     over(other, reader -> reader.release(FIRST));
     assertThat(holders()).containsExactly("live restore of web on a");
   }
-
-  @Test
-  void anOlderHostGetsNeitherRequest() {
-    ReplicaLink older =
-        link.filtered(text -> {
-          assertThat(text).doesNotMatch("(?s)(hold|release) .*");
-          return text.replaceFirst("^(varve-.*) holds", "$1");
-        });
-    assertThatThrownBy(() -> over(older, reader -> reader.hold(snapshot, FIRST, "web on a")))
-        .hasMessageContaining("older Varve");
-    over(older, reader -> reader.release(FIRST));
-  }
 }

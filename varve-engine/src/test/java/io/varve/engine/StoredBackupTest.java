@@ -93,7 +93,7 @@ class StoredBackupTest {
 
   private String state(String vmName, String entries) {
     return request(
-        "state %s %s other 1 MEMORY MEMORY other %d;%s"
+        "state %s %s other 1 MEMORY MEMORY other %d -;%s"
             .formatted(new UUID(0, 2), vmName, entries.split(";", -1).length, entries));
   }
 
@@ -196,11 +196,11 @@ class StoredBackupTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "head a SOURCE A other;head b SOURCE B %",
+        "head a SOURCE A other - 0 h;head b SOURCE B % - 0 h",
         "label a SOURCE A other % true;label b SOURCE B other % true",
         "rename a SOURCE x;rename b SOURCE a;rename x SOURCE b",
-        "claim a SOURCE A",
-        "put a SOURCE A - % monday 1 true % 1;changes 512 0 0 00"
+        "succeed a SOURCE 1 h A",
+        "put a SOURCE A - % monday 1 true % 1;changes 512 0 0 00 true"
       })
   void theBackupIsRestoredAsItWasStored(String requests) {
     send("vm:shop");
@@ -239,7 +239,7 @@ class StoredBackupTest {
     send("vm:shop");
     List<String> before = devices(plan(null));
 
-    request("head a SOURCE A other;head b SOURCE B other;head c SOURCE C shop");
+    request("head a SOURCE A other - 0 h;head b SOURCE B other - 0 h;head c SOURCE C shop - 0 h");
 
     assertThat(eachVm(null)).hasSize(2).contains(before);
   }
@@ -263,7 +263,7 @@ class StoredBackupTest {
     here.varve.vms().remove("shop");
     UUID other = new UUID(0, 7);
     request(
-        "head c SOURCE C shop %s;head a SOURCE A x %s;state %2$s x x 1 OFF OFF x 1 %2$s;member c C vda"
+        "head c SOURCE C shop %s 0 h;head a SOURCE A x %s 0 h;state %2$s x x 1 OFF OFF x 1 %2$s;member c C vda"
             .formatted(new UUID(0, 8), other));
     UUID stored = there.varve.snapshots().show(at("c@monday")).id();
 

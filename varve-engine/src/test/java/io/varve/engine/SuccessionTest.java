@@ -39,7 +39,7 @@ class SuccessionTest {
       words.put(
           "BASE", old.varve.snapshots().create(TestBed.at("a"), "s", SnapshotKindChoice.AUTO).id());
       old.changeRows(tx -> words.put("OLD", SourceId.of(tx.disksNamed("a").getFirst())));
-      new ReplicaLink(old, vault).as(sender).withoutGenerations().send("a");
+      new ReplicaLink(old, vault).as(sender).send("a");
     }
     words.put("NEW", new SourceId(new UUID(7, 1), new UUID(7, 2)));
     words.put("THIRD", new SourceId(new UUID(8, 1), new UUID(8, 2)));
@@ -74,24 +74,15 @@ class SuccessionTest {
 
   @Test
   void onlyAHigherGenerationWithACommonSnapshotSucceeds() {
-    assertRefused("head a NEW BASE %");
+    assertRefused("head a NEW BASE % - 0 host");
     assertRefused("succeed a NEW 1 new ID");
     assertThat(ask("locate a NEW - - BASE")).isEqualTo("current 1 a");
     assertThat(ask("succeed a NEW 1 new ID BASE")).isEqualTo("done");
     assertRefused("succeed a THIRD 1 third BASE");
-    assertRefused("head a OLD BASE %");
-    assertRefused("have a");
+    assertRefused("head a OLD BASE % - 0 host");
     assertThat(ask("locate a THIRD 1 - BASE")).isEqualTo("superseded 1 new a");
     assertThat(ask("locate renamed OLD - -")).isEqualTo("superseded 1 new a");
     assertThat(ask("locate renamed NEW 0 -")).isEqualTo("current 1 a");
-  }
-
-  @Test
-  void aSenderWithoutGenerationsMustBeNewAndHaveTheCurrentSnapshot() {
-    ask("succeed a NEW 1 new BASE");
-    assertRefused("claim a OLD BASE");
-    assertThat(ask("claim a THIRD BASE")).isEqualTo("done");
-    assertThat(ask("locate a NEW 1 -")).isEqualTo("superseded 2 % a");
   }
 
   @Test
@@ -105,12 +96,12 @@ class SuccessionTest {
     only = null;
     sender = "bob";
     assertThat(ask("locate b NEW 2 ID")).isEqualTo("current 2 %");
-    assertRefused("have a OLD");
+    assertRefused("head a OLD BASE % - 0 host");
   }
 
   @Test
   void theReceiversOwnCloneIsNoReplica() {
     vault.varve.clones().fast(TestBed.at("a@s"), "own");
-    assertRefused("head own OLD BASE %");
+    assertRefused("head own OLD BASE % - 0 host");
   }
 }

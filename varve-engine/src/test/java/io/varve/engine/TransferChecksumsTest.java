@@ -23,8 +23,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /// Damage that no scrub has seen, on either side of a transfer of `d@one`.
 class TransferChecksumsTest {
@@ -70,14 +68,12 @@ class TransferChecksumsTest {
     }
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void damagedDataIsNotSent(boolean olderReceiver) throws IOException {
+  @Test
+  void damagedDataIsNotSent() throws IOException {
     Internals.of(here.varve).integrity().update(ScrubSpec.of("p"));
     BitRot.inData(file(here, "d@one"), 300_000);
 
-    assertFails(
-        ProblemCode.CORRUPT_IMAGE, () -> (olderReceiver ? link.withoutTrees() : link).send("d"));
+    assertFails(ProblemCode.CORRUPT_IMAGE, () -> link.send("d"));
 
     assertThat(there.varve.disks().list("p")).isEmpty();
     assertThat(Internals.of(here.varve).integrity().status("p").damage()).hasSize(1);

@@ -13,7 +13,6 @@ import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -192,23 +191,6 @@ class VmReplicationTest {
       assertThat(file(stateOf("c", outcome.snapshot()), "definition")).startsWith("single-");
       assertThat(link.read(ReplicaReader::list).disksOf("single")).hasSize(1);
     }
-  }
-
-  @Test
-  void whatAnOlderReceiverCannotStoreIsNamed() {
-    here.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
-    here.varve.schedules().describe(at("a@one"), "text");
-
-    assertThat(
-            String.join(
-                "\n", link.withoutTrees().sendAll("vm:shop", Snapshotting.NEVER).warnings()))
-        .contains("times and descriptions", "definition", "UEFI variables", "TPM state");
-
-    link.sendAll("vm:shop", Snapshotting.NEVER);
-    assertThat(stateOf("a", "one").files()).as("after an upgrade").containsKey("definition");
-    assertThat(there.varve.schedules().remarks(at("a")).values())
-        .extracting(SnapshotRemark::text)
-        .contains("text");
   }
 
   @ParameterizedTest

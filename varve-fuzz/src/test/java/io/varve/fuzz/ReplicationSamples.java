@@ -132,24 +132,11 @@ final class ReplicationSamples {
   }
 
   /// The transfer of the snapshot `b`.
-  ///
-  /// @param streams the receiver announces only the features of the first release
-  Relay.Conversation replication(boolean streams) throws IOException {
-    Role receiving = (varve, in, out) -> receive(varve, in, streams ? withoutTrees(out) : out);
+  Relay.Conversation replication() throws IOException {
     try (Varve sender = source.restore();
         Varve receiver = partial.restore()) {
-      return record(sender, ReplicationSamples::send, receiver, receiving);
+      return record(sender, ReplicationSamples::send, receiver, ReplicationSamples::receive);
     }
-  }
-
-  private static OutputStream withoutTrees(OutputStream peer) {
-    return new FilterOutputStream(peer) {
-      @Override
-      public void write(byte[] bytes, int offset, int length) throws IOException {
-        String text = new String(bytes, offset, length, ISO_8859_1);
-        peer.write(text.replaceFirst("^(varve-copy 1 clones) .*", "$1").getBytes(ISO_8859_1));
-      }
-    };
   }
 
   Relay.Conversation restore() throws IOException {
@@ -169,7 +156,6 @@ final class ReplicationSamples {
     return String.join(
             "\n",
             state() + "label " + disk + " " + snapshot + " renamed a+description false",
-            "claim " + disk + " " + snapshot,
             "succeed " + disk + " 2 host " + snapshot,
             "head " + disk + " " + snapshot + " vm " + new UUID(2, 2) + " 2 host",
             "rename " + disk + " other",

@@ -45,8 +45,7 @@ final class ReplicationTarget implements FuzzTarget {
         samples.partial(),
         ReplicationSamples::receive,
         List.of(
-            Seed.valid("trees", samples.replication(false).client()),
-            Seed.valid("streams", samples.replication(true).client()),
+            Seed.valid("trees", samples.replication().client()),
             Seed.valid("state", samples.stateAndRenames())));
   }
 
@@ -55,9 +54,7 @@ final class ReplicationTarget implements FuzzTarget {
     return new ReplicationTarget(
         samples.source(),
         ReplicationSamples::send,
-        List.of(
-            Seed.valid("trees", samples.replication(false).server()),
-            Seed.valid("streams", samples.replication(true).server())));
+        List.of(Seed.valid("trees", samples.replication().server())));
   }
 
   static FuzzTarget server(Sandbox sandbox) throws IOException {
@@ -118,7 +115,7 @@ final class ReplicationTarget implements FuzzTarget {
     varve.copies().list();
   }
 
-  /// Repairs the checksums of the frames, and those of the checksum files and streams in them.
+  /// Repairs the checksums of the frames, and those of the checksum files in them.
   private static void seal(byte[] input) {
     String text = new String(input, ISO_8859_1);
     ByteBuffer bytes = ByteBuffer.wrap(input);
@@ -132,7 +129,6 @@ final class ReplicationTarget implements FuzzTarget {
         Checksums.seal(bytes, at, 17 + (int) length);
         at += 21 + (int) length;
       } else if (piece >= 0 && piece <= input.length - at - 4) {
-        DiffStreamTarget.seal(bytes.slice(at + 4, text.startsWith("VDIF", at + 4) ? piece : 0));
         at += 4 + piece;
       } else {
         int end = text.indexOf('\n', at);

@@ -79,7 +79,7 @@ final class CopyGroup {
         "",
         "A replica has every branch of the tree, with times and descriptions, and follows",
         "reverts and renames. For a VM it has the definition, UEFI variables and TPM",
-        "state of each snapshot. The output names what an older receiver cannot store.",
+        "state of each snapshot.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

@@ -23,11 +23,6 @@ import org.jspecify.annotations.Nullable;
 public interface ReplicaReader extends StateFiles, AutoCloseable {
   ReplicaInventory list();
 
-  /// The features that a peer of an earlier version lacks, one sentence each.
-  default List<String> limitations() {
-    return List.of();
-  }
-
   /// The [Replicas.Settings] that were last sent with a disk; null if none were.
   default @Nullable String settings(String disk) {
     return null;

@@ -30,7 +30,7 @@ public interface SnapshotContent extends AutoCloseable {
   String digest();
 
   /// Compares all data with its checksums, on the side that has it, and fails with `CORRUPT_IMAGE`.
-  /// It does nothing if that side has no checksums for it, or runs an older version.
+  /// It does nothing if that side has no checksums for it.
   void verify();
 
   @Override

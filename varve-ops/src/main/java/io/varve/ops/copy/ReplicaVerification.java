@@ -85,7 +85,6 @@ final class ReplicaVerification {
     try (ReplicaReader here = context.internals().replicas().openDisks(addresses);
         ReplicaReader there = ReplicaLinks.read(context, to, true)) {
       ReplicaInventory inventory = there.list();
-      there.limitations().forEach(context::warn);
       List<ReplicaDisk> replicas =
           inventory.disks().stream()
               .filter(each -> to.disk() == null || each.name().equals(to.disk()))

@@ -4,6 +4,7 @@ package io.varve.ops.peer;
 import io.varve.api.ApiException;
 import io.varve.engine.Copies;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.replica.Destination;
@@ -92,7 +93,9 @@ public final class PeerLink implements Closeable {
       open = true;
       return connected;
     } catch (VarveException e) {
-      throw explained(e);
+      throw e.code() == ProblemCode.HOST_OUTDATED
+          ? new RefusedException(e.code(), place.host() + ": " + e.reason(), e.cure(), e)
+          : explained(e);
     } finally {
       if (!open) {
         close();

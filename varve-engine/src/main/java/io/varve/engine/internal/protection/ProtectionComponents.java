@@ -53,7 +53,6 @@ public final class ProtectionComponents {
             disk.disks,
             vm.snapshots,
             disk.clones,
-            disk.diffs,
             vm.vms,
             vm.vms::listed,
             vm.snapshots::listComplete,
@@ -75,8 +74,7 @@ public final class ProtectionComponents {
             disk.revert,
             disk.merges.reaper(),
             disk.streams.receive(),
-            disk.replicaHolds,
-            disk.streams);
+            disk.replicaHolds);
     schedules = new SchedulesImpl(context, services);
     replicas = new CopiesImpl(replication, services, schedules);
   }

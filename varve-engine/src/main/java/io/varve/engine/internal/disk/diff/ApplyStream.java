@@ -13,7 +13,6 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.open.Sources;
-import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.Overlays;
@@ -42,7 +41,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
@@ -50,32 +48,18 @@ import org.jspecify.annotations.Nullable;
 
 /// Applies one stream to one disk: finds the base, stores the result as a snapshot, and moves the
 /// disk to it. Each step is idempotent, so an interrupted run is resumed by repeating it.
-public final class ApplyStream {
+final class ApplyStream {
   private final StreamDependencies deps;
   private final DiskAddress target;
   private final ApplySpec spec;
-  private final @Nullable Instant taken;
-  private final PendingRemark remark;
 
-  public ApplyStream(StreamDependencies deps, DiskAddress target, ApplySpec spec) {
-    this(deps, target, spec, PendingRemark.NONE, null);
-  }
-
-  /// @param taken the time of the new snapshot; null for now
-  public ApplyStream(
-      StreamDependencies deps,
-      DiskAddress target,
-      ApplySpec spec,
-      PendingRemark remark,
-      @Nullable Instant taken) {
-    this.remark = remark;
-    this.taken = taken;
+  ApplyStream(StreamDependencies deps, DiskAddress target, ApplySpec spec) {
     this.deps = deps;
     this.target = target;
     this.spec = spec;
   }
 
-  public ApplyOutcome run(InputStream in) throws IOException {
+  ApplyOutcome run(InputStream in) throws IOException {
     try {
       return apply(new DiffReader(in));
     } catch (DiffStreamException e) {
@@ -83,7 +67,7 @@ public final class ApplyStream {
     }
   }
 
-  public static DamagedException damaged(DiffStreamException e) {
+  private static DamagedException damaged(DiffStreamException e) {
     return new DamagedException(
         ProblemCode.DAMAGED_STREAM,
         String.valueOf(e.getMessage()),
@@ -229,9 +213,7 @@ public final class ApplyStream {
               name,
               origin,
               Overlays.shape(
-                  found.poolDir(), ((Qcow2Layer) opened.chain().top()).info(), header.toSize()),
-              remark,
-              taken);
+                  found.poolDir(), ((Qcow2Layer) opened.chain().top()).info(), header.toSize()));
       deps.receive()
           .receive(
               plan,
@@ -276,9 +258,7 @@ public final class ApplyStream {
             name,
             origin,
             Qcow2CreateOptions.ofSize(header.toSize())
-                .withExtendedL2(Overlays.extendedL2(poolDir, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)),
-            remark,
-            taken);
+                .withExtendedL2(Overlays.extendedL2(poolDir, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)));
     deps.receive()
         .receive(
             plan,

@@ -89,8 +89,8 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
       PendingRemark remark,
       @Nullable Instant taken,
       boolean newDisk) {
-    /// Creates the disk if there is no base.
-    public Plan(
+    /// For a diff stream. Creates the disk if there is no base.
+    Plan(
         PoolDirectory poolDir,
         DiskRow disk,
         @Nullable LayerRow base,
@@ -98,11 +98,19 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
         UUID snapshot,
         String name,
         UUID origin,
-        Qcow2CreateOptions options,
-        PendingRemark remark,
-        @Nullable Instant taken) {
+        Qcow2CreateOptions options) {
       this(
-          poolDir, disk, base, layer, snapshot, name, origin, options, remark, taken, base == null);
+          poolDir,
+          disk,
+          base,
+          layer,
+          snapshot,
+          name,
+          origin,
+          options,
+          PendingRemark.NONE,
+          null,
+          base == null);
     }
 
     /// The id that the operation locks until its last step.

@@ -71,12 +71,7 @@ public final class CopiesImpl implements Replicas {
   @Override
   public Connection connect(InputStream in, OutputStream out) {
     return Problems.guard(() ->
-        Sender.open(
-            dependencies,
-            services,
-            this::sendOne,
-            new WireProtocol(in, out, "the receiver"),
-            null));
+        Sender.open(dependencies, this::sendOne, new WireProtocol(in, out, "the receiver"), null));
   }
 
   @Override

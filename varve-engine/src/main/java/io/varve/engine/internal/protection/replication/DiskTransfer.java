@@ -59,7 +59,6 @@ final class DiskTransfer {
   private Set<UUID> own = Set.of();
   private boolean moved;
   private boolean lost;
-  private boolean described;
   private @Nullable RetainedHistory retained;
   private String name;
   private SourceHistory history = new SourceHistory(List.of(), null);
@@ -126,7 +125,7 @@ final class DiskTransfer {
     name = target.name();
     listing = target.listing();
     entries.putAll(listing.snapshots());
-    if (sender.supports(WireProtocol.TREES) && listing.exists()) {
+    if (listing.exists()) {
       // The receiver identifies the snapshots of a restored or moved disk by their origin IDs.
       Replica.origins(dependencies.context(), disk)
           .forEach((id, origin) -> {
@@ -154,10 +153,7 @@ final class DiskTransfer {
       return null;
     }
     if (!listing.exists()) {
-      // An older receiver keeps the replica of a renamed disk under its former name.
-      return sender.supports(WireProtocol.TREES) || name.equals(recorded.name())
-          ? "the replica of %s was missing".formatted(disk.address())
-          : null;
+      return "the replica of %s was missing".formatted(disk.address());
     }
     SourceHistory now = SourceHistory.of(services, address());
     SnapshotView base = now.find(recorded.base());
@@ -219,10 +215,6 @@ final class DiskTransfer {
     }
   }
 
-  boolean sentAny() {
-    return !sent.isEmpty();
-  }
-
   boolean sendsMemory() {
     return replication.sendsMemory(disk, to);
   }
@@ -240,27 +232,12 @@ final class DiskTransfer {
     return new Sender.Base(idThere(view.id()), SourceHistory.address(view), "");
   }
 
-  /// True if the replica can follow only through a new snapshot. An older receiver moves a replica
-  /// only to a snapshot that it has just received.
-  boolean needsNewSnapshot() {
-    if (sender.supports(WireProtocol.TREES)) {
-      return false;
-    }
-    SourceHistory now = SourceHistory.of(services, address());
-    SnapshotView current = now.current();
-    SnapshotView position = now.find(listing.newest());
-    return current != null
-        && position != null
-        && listing.has(current.id())
-        && !position.id().equals(current.id());
-  }
-
   /// @param newest the snapshot to move the replica to; null if the disk has none
   void send(@Nullable SnapshotView newest) throws IOException {
     head = newest;
     history = SourceHistory.of(services, address());
     own = history.all().stream().map(SnapshotView::id).collect(Collectors.toSet());
-    if (sender.supports(WireProtocol.TREES) && listing.exists()) {
+    if (listing.exists()) {
       if (!lost) {
         received.addAll(replication.everSent(disk, to, history));
       }
@@ -277,9 +254,6 @@ final class DiskTransfer {
     common = known < 0 ? null : branch.get(known).name();
     List<SnapshotView> missing = branch.subList(known + 1, branch.size());
     Sender.Base base = known < 0 ? baseOffBranch() : base(branch.get(known));
-    if (!sender.supports(WireProtocol.TREES) && listing.exists()) {
-      base = baseForOlderReceiver(branch, base, !missing.isEmpty());
-    }
     for (SnapshotView next : missing) {
       take(base, next);
       // An interrupted run resumes from here.
@@ -350,7 +324,6 @@ final class DiskTransfer {
     copy = done.snapshot();
     String stored = done.snapshot().substring(done.snapshot().indexOf('@') + 1);
     entries.put(next.id(), new Sender.Entry(next.id(), stored, description, 0, false));
-    described |= !description.isEmpty();
     sent.add(next.name());
     received.add(next.id());
     sentBytes += done.sentBytes();
@@ -385,7 +358,7 @@ final class DiskTransfer {
     }
     List<SnapshotRow> backing = dependencies.context().read(tx -> Beneath.of(tx, disk.disk()));
     if (!listing.exists()) {
-      return sender.supports(WireProtocol.CLONES) ? cloneOfOriginal(backing) : null;
+      return cloneOfOriginal(backing);
     }
     for (SnapshotRow row : backing) {
       if (listing.has(row.id())) {
@@ -395,14 +368,8 @@ final class DiskTransfer {
     if (listing.source() == null) {
       throw new RefusedException(
           ProblemCode.DISK_EXISTS,
-          "'%s' on the receiver has no snapshot in common with %s, and %s"
-              .formatted(
-                  name,
-                  disk.address(),
-                  sender.supports(WireProtocol.TREES)
-                      ? "its source was not recorded"
-                      : "the receiver's older Varve cannot continue the replica of a recreated"
-                          + " disk"),
+          "'%s' on the receiver has no snapshot in common with %s, and its source was not recorded"
+              .formatted(name, disk.address()),
           "Rename that disk on the receiver, or send to another name (POOL/NAME).");
     }
     warnings.add(
@@ -448,41 +415,10 @@ final class DiskTransfer {
     return DiskAddress.parseDisk(ownerOf(row).address()).at(row.name());
   }
 
-  /// An older receiver moves a replica only if a stream starts from the snapshot that the replica
-  /// is on. So after a revert, the stream starts from the abandoned branch.
-  private Sender.@Nullable Base baseForOlderReceiver(
-      List<SnapshotView> branch, Sender.@Nullable Base base, boolean sends) {
-    SnapshotView position = history.find(listing.newest());
-    boolean atBase = base != null && base.id().equals(listing.newest());
-    boolean follows = atBase || (sends && position != null);
-    Set<UUID> onBranch = branch.stream().map(SnapshotView::id).collect(Collectors.toSet());
-    boolean branched =
-        history.all().stream()
-            .anyMatch(view -> listing.has(view.id()) && !onBranch.contains(view.id()));
-    if (!follows || branched) {
-      warnings.add(
-          "the receiver runs an older Varve that cannot move a replica to another branch, so '%s' may show an older state; upgrade it, or revert the replica to @%s before you restore it"
-              .formatted(name, branch.getLast().name()));
-    }
-    if (!follows) {
-      problem = warnings.getLast();
-    }
-    return sends && position != null ? base(position) : base;
-  }
-
   /// @param vm the name of the disk's VM, or empty
   void finish(String vm) throws IOException {
     SnapshotView newest = head;
     if (newest == null || generation.isSuperseded()) {
-      return;
-    }
-    if (!sender.supports(WireProtocol.TREES)) {
-      record(newest, problem == null);
-      if (!sent.isEmpty()) {
-        warnings.add(
-            "the receiver runs an older Varve that does not keep the %s of snapshots"
-                .formatted(described ? "times and descriptions" : "times"));
-      }
       return;
     }
     UUID before = replication.base(disk, to);

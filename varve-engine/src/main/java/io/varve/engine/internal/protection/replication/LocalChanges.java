@@ -17,6 +17,7 @@ import io.varve.image.sparse.RecordedRanges;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +56,7 @@ final class LocalChanges implements SnapshotChanges {
     this.rate = writable ? ReadRate.of(context, to.found().poolDir()) : ReadRate.none(context);
     this.progress = progress;
     this.ranges = RecordedRanges.of(source.sides());
-    MessageDigest digest = PartialStreams.sha256();
+    MessageDigest digest = sha256();
     ByteBuffer range = ByteBuffer.allocate(2 * Long.BYTES);
     long[] dataBytes = {0};
     ranges.forEach((start, length, zero) -> {
@@ -135,19 +136,6 @@ final class LocalChanges implements SnapshotChanges {
     checksums = outgoing.finish();
   }
 
-  /// Verifies the changes without passing them on.
-  void verify() throws IOException {
-    transfer(
-        0,
-        new DiffReader.Receiver() {
-          @Override
-          public void data(long start, ByteBuffer bytes) {}
-
-          @Override
-          public void zero(long start, long length) {}
-        });
-  }
-
   @Override
   public byte @Nullable [] checksums() {
     return checksums;
@@ -159,5 +147,13 @@ final class LocalChanges implements SnapshotChanges {
       source.close();
       return true;
     });
+  }
+
+  private static MessageDigest sha256() {
+    try {
+      return MessageDigest.getInstance("SHA-256");
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException("every JDK has SHA-256", e);
+    }
   }
 }

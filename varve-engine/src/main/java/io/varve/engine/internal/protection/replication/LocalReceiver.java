@@ -32,7 +32,7 @@ final class LocalReceiver implements Closeable {
             Channels.newOutputStream(local.requests.sink()),
             "the receiver");
     try {
-      return Sender.open(pool.parts(), pool.services(), diskSend, wire, local);
+      return Sender.open(pool.parts(), diskSend, wire, local);
     } catch (IOException | RuntimeException e) {
       local.close();
       VarveException refusal = local.failure;

@@ -42,13 +42,7 @@ final class ReadServer {
 
   void run() throws IOException {
     try (reader) {
-      wire.request(
-          HELLO,
-          WireProtocol.VERSION,
-          WireProtocol.GENERATIONS,
-          WireProtocol.CHECKSUMS,
-          WireProtocol.HOLDS,
-          WireProtocol.SETTINGS);
+      wire.greet(HELLO, "generations", "checksums", "holds", "settings");
       for (Words line = wire.words(); !line.keyword().equals("bye"); line = wire.words()) {
         try {
           answer(line);

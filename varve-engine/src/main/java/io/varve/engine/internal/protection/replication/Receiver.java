@@ -55,6 +55,7 @@ final class Receiver {
   private final StateIndex stateIndex;
   private final Succession succession;
   private final @Nullable Handoff handoff;
+  private boolean located;
 
   private Receiver(ReplicaPool pool, WireProtocol wire, @Nullable Handoff handoff) {
     this.handoff = handoff;
@@ -98,18 +99,10 @@ final class Receiver {
   private void run() throws IOException {
     ClusterRow.requireQuorum(context, poolDir);
     intake.prepare();
-    wire.request(
-        WireProtocol.HELLO,
-        WireProtocol.VERSION,
-        WireProtocol.CLONES,
-        WireProtocol.TREES,
-        WireProtocol.GENERATIONS,
-        WireProtocol.CHECKSUMS,
-        WireProtocol.SETTINGS);
-    try (StreamReceiver streams = new StreamReceiver(pool, wire)) {
-      for (Words line = next(); line != null; line = next()) {
-        answer(handler(line, streams), line);
-      }
+    wire.greet(WireProtocol.HELLO, "clones", "trees", "generations", "checksums", "settings");
+    for (Words line = next(); line != null; line = next()) {
+      located |= line.keyword().equals("locate");
+      answer(handler(line), line);
     }
   }
 
@@ -127,7 +120,7 @@ final class Receiver {
     void answer(Words line) throws IOException;
   }
 
-  private Handler handler(Words line, StreamReceiver streams) {
+  private Handler handler(Words line) {
     return switch (line.keyword()) {
       case "have" -> this::have;
       case "put" -> this::put;
@@ -136,11 +129,8 @@ final class Receiver {
       case "head" -> this::head;
       case "settings" -> this::settings;
       case "rename" -> this::rename;
-      case "claim" -> succession::claim;
       case "locate" -> succession::locate;
       case "succeed" -> succession::succeed;
-      case "part" -> streams::part;
-      case "take" -> streams::take;
       default -> throw line.invalid();
     };
   }
@@ -182,21 +172,13 @@ final class Receiver {
 
   /// Lists the snapshots that a replica has received.
   private void have(Words line) throws IOException {
-    SourceId sender = line.has(2) ? sourceOrNull(line) : null;
-    Replica replica = pool.find(line.raw(1), sender);
+    if (!located) {
+      // A sender announces no version, but only an outdated one begins with this request.
+      throw wire.outdatedPeer();
+    }
+    Replica replica = pool.find(line.raw(1), sourceOrNull(line));
     if (replica == null) {
       wire.line("end", "new");
-      return;
-    }
-    if (!line.has(2)) {
-      context.read(tx -> {
-        Succession.requireSource(tx, replica, null);
-        return true;
-      });
-      for (Map.Entry<UUID, SnapshotRow> each : replica.received().entrySet()) {
-        wire.line("copy", each.getKey(), each.getValue().name());
-      }
-      wire.line("end", "old");
       return;
     }
     Map<UUID, String> descriptions =
@@ -353,7 +335,7 @@ final class Receiver {
     SnapshotRow target = replica.snapshot(line.id(3));
     String vm = line.raw(4).isEmpty() ? null : line.name(4);
     succession.confirm(replica, source, line);
-    assign(replica, vm, line.optionalId(5));
+    assign(replica, vm, line.idOrNull(5));
     boolean moved = pool.moveHead(replica, target, source);
     requireLayers(replica, target);
     if (vm != null) {

@@ -16,7 +16,6 @@ final class RemoteChanges implements SnapshotChanges {
 
   private final WireProtocol wire;
   private final Summary summary;
-  private final boolean offersChecksums;
   private boolean started;
   private byte @Nullable [] checksums;
 
@@ -28,10 +27,10 @@ final class RemoteChanges implements SnapshotChanges {
     if (size == 0 || size % SECTOR != 0 || !offer.raw(4).matches("[0-9a-f]{1,128}")) {
       throw offer.invalid();
     }
-    this.offersChecksums = offer.has(5) && offer.flag(5);
     this.summary = new Summary(size, offer.number(2), offer.number(3, size), offer.raw(4));
   }
 
+  /// Releases up to 0.4.0 exchange checksums only if this line and `from` end with `true`.
   static void offer(WireProtocol wire, Summary summary) throws IOException {
     wire.request(
         "changes",
@@ -46,8 +45,17 @@ final class RemoteChanges implements SnapshotChanges {
   static RangeFrames.Sent send(WireProtocol wire, Words request, SnapshotChanges changes)
       throws IOException {
     long from = request.expect("from").number(1, changes.summary().size());
-    RangeFrames.Sent sent = RangeFrames.send(wire, sink -> changes.transfer(from, sink));
-    if (sent.failure() == null && request.has(2) && request.flag(2)) {
+    RangeFrames.Sent sent =
+        RangeFrames.send(
+            wire,
+            sink -> {
+              if (!request.has(2)) {
+                // A reader announces no version, but only an outdated one omits the flag.
+                throw wire.outdatedPeer();
+              }
+              changes.transfer(from, sink);
+            });
+    if (sent.failure() == null) {
       byte[] checksums = Objects.requireNonNull(changes.checksums());
       wire.line("checksums", checksums.length);
       RangeFrames.send(wire, sink -> RangeFrames.asStream(sink).write(checksums));
@@ -67,16 +75,14 @@ final class RemoteChanges implements SnapshotChanges {
   @Override
   public void transfer(long from, DiffReader.Receiver sink) throws IOException {
     started = true;
-    wire.request("from", from, offersChecksums);
+    wire.request("from", from, true);
     RangeFrames.receive(wire, from, summary.size(), sink);
-    if (offersChecksums) {
-      wire.setOutOfStep(true);
-      long length =
-          wire.words().expect("checksums").number(1, IncomingChecksums.maxBytes(summary.size()));
-      ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-      RangeFrames.receiveAll(wire, 0, length, bytes);
-      checksums = bytes.toByteArray();
-    }
+    wire.setOutOfStep(true);
+    long length =
+        wire.words().expect("checksums").number(1, IncomingChecksums.maxBytes(summary.size()));
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    RangeFrames.receiveAll(wire, 0, length, bytes);
+    checksums = bytes.toByteArray();
   }
 
   @Override

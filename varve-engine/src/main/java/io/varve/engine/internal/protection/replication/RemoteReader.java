@@ -36,7 +36,6 @@ final class RemoteReader implements ReplicaReader {
 
   private final WireProtocol wire;
   private final Closeable transport;
-  private final List<String> features;
 
   /// Held for a request, and while changes are open.
   private final ReentrantLock lock = new ReentrantLock(true);
@@ -54,22 +53,7 @@ final class RemoteReader implements ReplicaReader {
           "Authorize a second key with command=\"varve copy serve POOL\", and select it: export"
               + " VARVE_SSH_READ='ssh -T -o IdentitiesOnly=yes -i KEY'");
     }
-    WireProtocol.requireVersion(hello.expect(ReadServer.HELLO));
-    this.features = hello.all();
-  }
-
-  @Override
-  public List<String> limitations() {
-    List<String> lacking = new ArrayList<>();
-    if (!features.contains(WireProtocol.GENERATIONS)) {
-      lacking.add("records no VM ids or generations");
-    }
-    if (!features.contains(WireProtocol.CHECKSUMS)) {
-      lacking.add("sends no checksums, so damage that its scrubs have not found goes unnoticed");
-    }
-    return lacking.stream()
-        .map(each -> "the replica's host runs an older Varve that " + each)
-        .toList();
+    wire.requireSupported(hello.expect(ReadServer.HELLO));
   }
 
   private <T> T call(Problems.Body<T> exchange) {
@@ -122,10 +106,10 @@ final class RemoteReader implements ReplicaReader {
                       line.idOrNull(4),
                       new ArrayList<>(),
                       new ArrayList<>(),
-                      line.optionalId(5),
-                      line.optionalNames(6),
-                      line.has(7) ? line.number(7, Succession.MAX_GENERATION) : 0,
-                      line.has(8) && line.textOrNull(8) != null ? line.time(8) : null));
+                      line.idOrNull(5),
+                      line.names(6),
+                      line.number(7, Succession.MAX_GENERATION),
+                      line.raw(8).isEmpty() ? null : line.time(8)));
           case "unreadable" -> disks.getLast().unreadable().add(line.name(1));
           case "snapshot" -> disks.getLast().snapshots().add(snapshot(line));
           default -> listed.add(StateOffers.read(wire, line.expect("state")));
@@ -146,14 +130,11 @@ final class RemoteReader implements ReplicaReader {
         line.number(6),
         line.description(7),
         line.flag(8),
-        line.optionalNames(9));
+        line.names(9));
   }
 
   @Override
   public @Nullable String settings(String disk) {
-    if (!features.contains(WireProtocol.SETTINGS)) {
-      return null;
-    }
     String text =
         call(() -> {
           wire.request("settings", disk);
@@ -182,9 +163,6 @@ final class RemoteReader implements ReplicaReader {
 
   @Override
   public long checksum(UUID state, String file) {
-    if (!features.contains(WireProtocol.CHECKSUMS)) {
-      return ReplicaReader.super.checksum(state, file);
-    }
     return call(() -> {
       wire.request("checksum", state, file);
       return wire.answer().expect("checksum").number(1);
@@ -327,12 +305,10 @@ final class RemoteReader implements ReplicaReader {
 
     @Override
     public void verify() {
-      if (features.contains(WireProtocol.CHECKSUMS)) {
-        call(() -> {
-          wire.request("verify", handle);
-          return wire.answer().expect("done");
-        });
-      }
+      call(() -> {
+        wire.request("verify", handle);
+        return wire.answer().expect("done");
+      });
     }
 
     private List<Extent> page(long from, long end) throws IOException {
@@ -379,12 +355,6 @@ final class RemoteReader implements ReplicaReader {
 
   @Override
   public void hold(UUID snapshot, UUID restore, String description) {
-    if (!features.contains(WireProtocol.HOLDS)) {
-      throw new RefusedException(
-          ProblemCode.NOT_ALLOWED_HERE,
-          "the replica's host runs an older Varve",
-          "Hold the snapshot there with varve snapshot hold.");
-    }
     call(() -> {
       wire.request("hold", snapshot, restore, description);
       return wire.answer().expect("done");
@@ -393,12 +363,10 @@ final class RemoteReader implements ReplicaReader {
 
   @Override
   public void release(UUID restore) {
-    if (features.contains(WireProtocol.HOLDS)) {
-      call(() -> {
-        wire.request("release", restore);
-        return wire.answer().expect("done");
-      });
-    }
+    call(() -> {
+      wire.request("release", restore);
+      return wire.answer().expect("done");
+    });
   }
 
   /// The server ends when its input does. A request of another thread fails.

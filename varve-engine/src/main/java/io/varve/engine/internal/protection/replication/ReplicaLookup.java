@@ -86,7 +86,7 @@ final class ReplicaLookup {
       // If the source was deleted, this disk replaces it and continues its replica.
       return new Target(name, listing);
     }
-    if (!followsName || !sender.supports(WireProtocol.TREES)) {
+    if (!followsName) {
       throw taken(name, owner);
     }
     vacate(name, other);
@@ -133,22 +133,8 @@ final class ReplicaLookup {
       return sender.have(name, source);
     } catch (RefusedException refusal) {
       List<UUID> lineage = lineage();
-      if (refusal.code() != ProblemCode.DISK_EXISTS
-          || !sender.supports(WireProtocol.TREES)
-          || lineage.isEmpty()) {
+      if (refusal.code() != ProblemCode.DISK_EXISTS || lineage.isEmpty()) {
         throw refusal;
-      }
-      if (!sender.supports(WireProtocol.GENERATIONS)
-          && !generation.takeOver()
-          && (replication.base(disk, to) != null || Replica.origins(context, disk).isEmpty())) {
-        throw new RefusedException(
-            refusal.code(),
-            refusal.reason()
-                + "; the receiver runs an older Varve that cannot tell which of the two is newer",
-            "If that disk was restored from this replica, and this host has the current state,"
-                + " repeat 'varve replica send' with --take-over. "
-                + refusal.cure(),
-            refusal);
       }
       try {
         sender.claim(name, source, generation, lineage);
@@ -169,12 +155,6 @@ final class ReplicaLookup {
     Sender.Listing old = haveIfOurs(previous);
     boolean ours = source.disk().equals(old.source()) || old.has(replication.base(disk, to));
     if (!ours || otherSource(old) != null) {
-      return null;
-    }
-    if (!sender.supports(WireProtocol.TREES)) {
-      warnings.add(
-          "the receiver runs an older Varve that cannot rename a replica: '%s' is no longer updated, and '%s' replaces it"
-              .formatted(previous, name));
       return null;
     }
     try {
@@ -239,8 +219,8 @@ final class ReplicaLookup {
     }
   }
 
-  /// The source of a replica, if that is known and is not this disk. An older receiver records no
-  /// source, so the replica's newest snapshot identifies it.
+  /// The source of a replica, if that is known and is not this disk. If the receiver has recorded
+  /// none, as earlier releases did not, the replica's newest snapshot identifies it.
   private @Nullable UUID otherSource(Sender.Listing listing) {
     UUID known = listing.source();
     UUID newest = listing.newest();

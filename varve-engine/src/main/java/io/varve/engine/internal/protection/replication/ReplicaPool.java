@@ -120,7 +120,7 @@ record ReplicaPool(
   /// Records the snapshot that the source is on, and moves the replica there.
   ///
   /// @return false if the replica has local changes and stays as it is
-  boolean moveHead(Replica replica, SnapshotRow target, @Nullable SourceId source) {
+  boolean moveHead(Replica replica, SnapshotRow target, SourceId source) {
     parts
         .context()
         .write(tx -> {

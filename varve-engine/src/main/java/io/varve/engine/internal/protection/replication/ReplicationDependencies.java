@@ -4,7 +4,6 @@ package io.varve.engine.internal.protection.replication;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.open.Sources;
 import io.varve.engine.internal.disk.diff.ReceiveSnapshot;
-import io.varve.engine.internal.disk.diff.StreamDependencies;
 import io.varve.engine.internal.disk.merge.Reaper;
 import io.varve.engine.internal.disk.snapshot.ReplicaHolds;
 import io.varve.engine.internal.disk.snapshot.storage.RevertDisk;
@@ -24,8 +23,7 @@ public record ReplicationDependencies(
     RevertDisk revert,
     Reaper reaper,
     ReceiveSnapshot receive,
-    ReplicaHolds replicaHolds,
-    StreamDependencies streams) {
+    ReplicaHolds replicaHolds) {
   /// Its reads bypass the page cache, which the guests need.
   ReplicationDependencies uncached() {
     return new ReplicationDependencies(
@@ -38,8 +36,7 @@ public record ReplicationDependencies(
         revert,
         reaper,
         receive,
-        replicaHolds,
-        streams);
+        replicaHolds);
   }
 
   /// See [OperationRunner#includingMirrors].
@@ -54,7 +51,6 @@ public record ReplicationDependencies(
         revert,
         reaper,
         receive,
-        replicaHolds,
-        streams);
+        replicaHolds);
   }
 }

@@ -152,7 +152,7 @@ final class ReplicationRun implements Copies.Run {
     backup.prepare();
     SourceSnapshots snapshots = snapshotsOf(group);
     SourceSnapshots.Selection selection =
-        snapshots.pin(pin, to, () -> select(group, snapshots, to, false));
+        snapshots.pin(pin, to, () -> select(group, snapshots, to));
     List<CopyOutcome> outcomes =
         backup.store(selection, snapshots, pin, target, offloadedRule(group.vm()));
     VarveException noSnapshot = selection.failure();
@@ -171,12 +171,12 @@ final class ReplicationRun implements Copies.Run {
     return new SourceSnapshots(dependencies.context(), services, group, manual, storedSchedules());
   }
 
-  private SourceSnapshots.Selection select(
-      SourceGroup group, SourceSnapshots snapshots, String to, boolean force) throws IOException {
+  private SourceSnapshots.Selection select(SourceGroup group, SourceSnapshots snapshots, String to)
+      throws IOException {
     String key = group.disks().getFirst().address();
     SourceSnapshots.Selection selection = selections.get(key);
     if (selection == null || !snapshots.isUsable(selection, to)) {
-      selection = snapshots.select(policy(group), force, hooks);
+      selection = snapshots.select(policy(group), hooks);
       selections.put(key, selection);
     }
     return selection;
@@ -407,12 +407,10 @@ final class ReplicationRun implements Copies.Run {
         String cause = failures.keySet().iterator().next();
         transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, heldBack(cause)));
       }
-      if (sender.supports(WireProtocol.TREES)) {
-        // A restore would pass over a snapshot without its state, to one that may be much older.
-        together(
-            new StateTransfer(dependencies.context(), stateIndex, sender, transfers.values(), false)
-                ::sendCurrent);
-      }
+      // A restore would pass over a snapshot without its state, to one that may be much older.
+      together(
+          new StateTransfer(dependencies.context(), stateIndex, sender, transfers.values(), false)
+              ::sendCurrent);
       VmView vm = group.vm();
       each((_, transfer) -> transfer.finish(vm == null ? "" : vm.name()));
       List<String> warnings = new ArrayList<>(group.leftOut());
@@ -446,9 +444,6 @@ final class ReplicationRun implements Copies.Run {
                 failures.values().stream().findFirst().orElse(null));
         transfers.keySet().forEach(disk -> failures.put(disk, refusal));
       }
-      if (transfers.values().stream().anyMatch(DiskTransfer::sentAny)) {
-        warnings.addAll(sender.limitations());
-      }
       if (selection != null) {
         warnings.addAll(selection.warnings());
       }
@@ -467,7 +462,7 @@ final class ReplicationRun implements Copies.Run {
     }
 
     private void sendSettings(VmView vm) throws IOException {
-      String text = sender.supports(WireProtocol.SETTINGS) ? settings.of(vm, to) : null;
+      String text = settings.of(vm, to);
       if (text != null) {
         for (DiskTransfer transfer : transfers.values()) {
           transfer.sendSettings(text);
@@ -478,16 +473,6 @@ final class ReplicationRun implements Copies.Run {
     /// Sends memory, the older VM states and the other branches. The current branch is complete
     /// before these begin, so that they cannot delay or prevent its backup.
     private void sendRest(List<String> warnings) {
-      if (!sender.supports(WireProtocol.TREES)) {
-        VmView vm = group.vm();
-        if (vm != null && transfers.values().stream().anyMatch(DiskTransfer::sentAny)) {
-          warnings.add(
-              ("the receiver runs an older Varve that stores only the disks of VM '%s': not its"
-                      + " definition, UEFI variables, TPM state, memory or consistency levels")
-                  .formatted(vm.name()));
-        }
-        return;
-      }
       Boolean chosen = memory;
       if (chosen != null) {
         transfers.values().forEach(transfer -> transfer.setMemory(chosen));
@@ -554,8 +539,7 @@ final class ReplicationRun implements Copies.Run {
 
     private SourceSnapshots.Selection selection() throws IOException {
       if (pinned == null) {
-        boolean force = transfers.values().stream().anyMatch(DiskTransfer::needsNewSnapshot);
-        pinned = snapshots.pin(pin, to, () -> select(group, snapshots, to, force));
+        pinned = snapshots.pin(pin, to, () -> select(group, snapshots, to));
       }
       return pinned;
     }

@@ -8,7 +8,6 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.protection.replication.source.SourceHistory;
-import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.internal.store.pool.Problems;
@@ -18,7 +17,6 @@ import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
 import java.io.IOException;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
@@ -33,10 +31,8 @@ final class Sender implements Copies.Connection {
   private static final int MAX_SNAPSHOTS = 1_000_000;
 
   private final ReplicationDependencies dependencies;
-  private final EngineServices services;
   private final DiskSend diskSend;
   private final WireProtocol wire;
-  private final List<String> features;
   private final @Nullable LocalReceiver local;
 
   /// Replicates one disk over a connection.
@@ -47,23 +43,18 @@ final class Sender implements Copies.Connection {
 
   private Sender(
       ReplicationDependencies dependencies,
-      EngineServices services,
       DiskSend diskSend,
       WireProtocol wire,
-      List<String> features,
       @Nullable LocalReceiver local) {
     this.local = local;
     this.dependencies = dependencies;
-    this.services = services;
     this.diskSend = diskSend;
     this.wire = wire;
-    this.features = features;
   }
 
   /// @param local the receiver, if it runs in this process
   static Sender open(
       ReplicationDependencies dependencies,
-      EngineServices services,
       DiskSend diskSend,
       WireProtocol wire,
       @Nullable LocalReceiver local)
@@ -75,35 +66,14 @@ final class Sender implements Copies.Connection {
           "this ssh key may only read the replicas",
           "Select the key whose command is 'varve disk receive', with VARVE_SSH or ~/.ssh/config.");
     }
-    WireProtocol.requireVersion(hello.expect(WireProtocol.HELLO));
-    return new Sender(dependencies, services, diskSend, wire, hello.all(), local);
+    wire.requireSupported(hello.expect(WireProtocol.HELLO));
+    return new Sender(dependencies, diskSend, wire, local);
   }
 
   /// True if the receiver denies this sender a name: its key is limited to another disk, or the
   /// disk of that name is not its replica.
   static boolean isDenial(RefusedException e) {
     return e.code() == ProblemCode.NOT_ALLOWED_HERE || e.code() == ProblemCode.DISK_EXISTS;
-  }
-
-  /// The features that an older receiver lacks for all transfers, one sentence each.
-  List<String> limitations() {
-    List<String> lacking = new ArrayList<>();
-    if (!supports(WireProtocol.GENERATIONS)) {
-      lacking.add(
-          "records no VM ids or generations: it cannot tell VMs of one name apart, or refuse a VM's"
-              + " former host");
-    }
-    if (!supports(WireProtocol.CHECKSUMS)) {
-      lacking.add("does not verify or store the checksums of the source");
-    }
-    if (!supports(WireProtocol.SETTINGS)) {
-      lacking.add("does not store the policies and networks of VMs");
-    }
-    return lacking.stream().map(each -> "the receiver runs an older Varve that " + each).toList();
-  }
-
-  boolean supports(String feature) {
-    return features.contains(feature);
   }
 
   @Override
@@ -168,7 +138,6 @@ final class Sender implements Copies.Connection {
 
   /// @param source null to add a side branch
   Listing have(String name, @Nullable SourceId source) throws IOException {
-    boolean trees = supports(WireProtocol.TREES);
     wire.request("have", name, source);
     SequencedMap<UUID, Entry> snapshots = new LinkedHashMap<>();
     Words line = wire.answer();
@@ -177,18 +146,13 @@ final class Sender implements Copies.Connection {
       if (snapshots.size() == MAX_SNAPSHOTS) {
         throw line.invalid();
       }
-      snapshots.put(
-          id,
-          trees
-              ? new Entry(id, line.text(2), line.text(3), line.number(4), line.flag(5))
-              : new Entry(id, line.text(2), "", 0, false));
+      snapshots.put(id, new Entry(id, line.text(2), line.text(3), line.number(4), line.flag(5)));
     }
-    boolean exists = line.raw(1).equals("old");
-    return new Listing(
-        exists, snapshots, exists && trees ? line.idOrNull(2) : null, line.optionalId(3));
+    return line.raw(1).equals("old")
+        ? new Listing(true, snapshots, line.idOrNull(2), line.idOrNull(3))
+        : new Listing(false, snapshots, null, null);
   }
 
-  /// This and the following requests need [WireProtocol#TREES].
   void rename(String from, String to, SourceId source) throws IOException {
     wire.request("rename", from, source, to);
     wire.answer().expect("done");
@@ -198,9 +162,7 @@ final class Sender implements Copies.Connection {
   void claim(String name, SourceId source, SourceGeneration generation, List<UUID> snapshots)
       throws IOException {
     Stream<Object> words =
-        supports(WireProtocol.GENERATIONS)
-            ? Stream.of("succeed", name, source, generation.number(), generation.host())
-            : Stream.of("claim", name, source);
+        Stream.of("succeed", name, source, generation.number(), generation.host());
     wire.request(Stream.concat(words, snapshots.stream()).toArray());
     wire.answer().expect("done");
   }
@@ -212,7 +174,7 @@ final class Sender implements Copies.Connection {
   /// @param replica the name of a replica of the disk, of its original or of its successor; or null
   record Standing(boolean superseded, long generation, String host, @Nullable String replica) {}
 
-  /// Asks whether a disk has a successor. An older receiver never reports one.
+  /// Asks whether a disk has a successor.
   ///
   /// @param recorded false if the disk was restored without a generation
   Standing locate(
@@ -222,9 +184,6 @@ final class Sender implements Copies.Connection {
       boolean recorded,
       List<UUID> snapshots)
       throws IOException {
-    if (!supports(WireProtocol.GENERATIONS)) {
-      return new Standing(false, generation.number(), "", null);
-    }
     Stream<Object> words =
         Stream.of(
             "locate",
@@ -258,7 +217,6 @@ final class Sender implements Copies.Connection {
     }
   }
 
-  /// Needs [WireProtocol#SETTINGS].
   void settings(String name, SourceId source, String text) throws IOException {
     wire.line("settings", name, source);
     wire.sendText(text);
@@ -297,7 +255,7 @@ final class Sender implements Copies.Connection {
         generation.number(),
         generation.host());
     Words line = wire.answer().expect("head");
-    return new Head(line.text(2), line.raw(1).equals("moved"), line.has(3) && line.flag(3));
+    return new Head(line.text(2), line.raw(1).equals("moved"), line.flag(3));
   }
 
   /// The snapshot that a transfer starts from.
@@ -328,7 +286,6 @@ final class Sender implements Copies.Connection {
   record Sent(String snapshot, long sentBytes, long resumedBytes) {}
 
   Sent put(Step step) throws IOException {
-
     Base base = step.base;
     DiskAddress snapshot = SourceHistory.address(step.next);
     // No guest has a mirror's data in the page cache, or will need it there.
@@ -342,10 +299,6 @@ final class Sender implements Copies.Connection {
             snapshot,
             true,
             dependencies.context().progress("send"))) {
-      if (!supports(WireProtocol.TREES)) {
-        changes.verify();
-        return new StreamSender(services.diffs(), wire).take(step);
-      }
       wire.line(
           "put",
           step.replica,

@@ -28,6 +28,9 @@ import io.varve.engine.text.Names;
 import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -42,6 +45,9 @@ final class SnapshotIntake {
   /// The maximum time by which a peer's clock may be ahead. A later timestamp is replaced with the
   /// current time, because clones would inherit it.
   private static final Duration CLOCK_SKEW = Duration.ofDays(1);
+
+  /// A partial transfer that nothing has resumed for this long is deleted.
+  private static final Duration PARTIAL_LIFETIME = Duration.ofDays(30);
 
   private final ReplicationDependencies dependencies;
   private final Context context;
@@ -76,7 +82,32 @@ final class SnapshotIntake {
     }
     poolDir.requirePresent();
     dependencies.journal().recoverUnborn(poolDir);
-    new PartialStreams(context, poolDir).sweep();
+    expirePartialTransfers();
+  }
+
+  /// Deletes every old file, which includes the partial diff streams of earlier releases.
+  private void expirePartialTransfers() throws IOException {
+    Path folder = poolDir.root().resolve(PoolDirectory.RECEIVING);
+    if (!Files.isDirectory(folder)) {
+      return;
+    }
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
+      for (Path file : files) {
+        if (hasExpired(file)) {
+          context.locks().withAnyFence(poolDir, fence -> fence.delete(file));
+        }
+      }
+    }
+  }
+
+  private boolean hasExpired(Path file) throws IOException {
+    try {
+      long age = context.now() - Files.getLastModifiedTime(file).toMillis();
+      return age > PARTIAL_LIFETIME.toMillis();
+    } catch (NoSuchFileException _) {
+      // A parallel transfer has renamed or deleted its file since the listing.
+      return false;
+    }
   }
 
   /// Locks the transfer of a snapshot or a VM state.

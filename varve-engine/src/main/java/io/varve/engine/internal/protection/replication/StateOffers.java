@@ -243,7 +243,7 @@ final class StateOffers {
         disks,
         missing,
         files,
-        first.optionalId(9));
+        first.idOrNull(9));
   }
 
   private static long maxSize(Words file) {

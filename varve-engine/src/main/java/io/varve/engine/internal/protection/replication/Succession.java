@@ -12,7 +12,6 @@ import io.varve.engine.internal.store.pool.Context;
 import java.io.IOException;
 import java.util.List;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
 /// Decides on the receiver which disk a replica follows. Only a higher generation replaces its
 /// source.
@@ -21,6 +20,9 @@ final class Succession {
   static final long MAX_GENERATION = 1L << 53;
 
   private static final int MAX_HOST = 255;
+
+  /// Where the snapshot ids of `locate` and `succeed` begin.
+  private static final int FIRST_ID = 5;
 
   private final ReplicaPool pool;
   private final Context context;
@@ -77,7 +79,7 @@ final class Succession {
       boolean sameDisk =
           former
               || ((sameVm || each.name.equals(line.raw(1)))
-                  && hasAny(pool.require(each.name, null), line, 5));
+                  && hasAny(pool.require(each.name, null), line));
       long least = sameDisk ? each.generation() + 1 : sameVm ? each.generation() : 0;
       if (sameDisk) {
         name = name.equals(line.raw(1)) ? name : each.name;
@@ -97,47 +99,26 @@ final class Succession {
 
   /// `succeed NAME SOURCE GENERATION HOST ID...`
   void succeed(Words line) throws IOException {
-    follow(line, line.number(3, MAX_GENERATION), host(line, 4), 5);
-  }
-
-  /// `claim NAME SOURCE ID...`, from a sender without generations. A disk that the replica has
-  /// never followed counts as the next generation.
-  void claim(Words line) throws IOException {
-    follow(line, null, "", 3);
-  }
-
-  private void follow(Words line, @Nullable Long generation, String host, int firstId)
-      throws IOException {
+    long generation = line.number(3, MAX_GENERATION);
+    String host = host(line, 4);
     SourceId source = line.parse(2, SourceId::parse);
     Replica replica = pool.require(line.raw(1), null);
-    if (!hasAny(replica, line, firstId)) {
+    if (!hasAny(replica, line)) {
       throw replica.unrelated();
     }
-    // An earlier receiver recorded no former sources. They lack what the present one has sent.
-    boolean current =
-        replica.received().entrySet().stream()
-            .filter(each -> each.getValue().id().equals(replica.rowOrEmpty().base()))
-            .anyMatch(each -> line.all().contains(each.getKey().toString()));
     context.write(tx -> {
       SuccessionRow now = SuccessionRow.of(tx, replica.disk());
-      if (generation == null
-          ? now.formerSources().contains(source.disk()) || (!now.host().isEmpty() && !current)
-          : generation <= now.generation()) {
+      if (generation <= now.generation()) {
         throw superseded(replica, now);
       }
-      SuccessionRow.follow(
-          tx,
-          replica.disk(),
-          source,
-          generation == null ? Math.min(now.generation() + 1, MAX_GENERATION) : generation,
-          host);
+      SuccessionRow.follow(tx, replica.disk(), source, generation, host);
     });
     wire.line("done");
   }
 
   /// Records the generation and the host in a `head` request of the replica's source.
   void confirm(Replica replica, SourceId source, Words head) {
-    long generation = head.has(7) ? head.number(6, MAX_GENERATION) : 0;
+    long generation = head.number(6, MAX_GENERATION);
     if (generation > 0) {
       String host = host(head, 7);
       context.write(tx -> {
@@ -147,14 +128,10 @@ final class Succession {
     }
   }
 
-  /// @param source null for a sender that is too old to have restored a disk
-  /// @throws RefusedException if another disk has succeeded it
-  static void requireSource(CatalogTx tx, Replica replica, @Nullable SourceId source) {
-    SuccessionRow now = SuccessionRow.of(tx, replica.disk());
-    if (source == null
-        ? now.generation() > 0
-        : ReplicaRow.of(tx, replica.disk()).filter(row -> !row.follows(source)).isPresent()) {
-      throw superseded(replica, now);
+  /// @throws RefusedException if another disk has succeeded the source
+  static void requireSource(CatalogTx tx, Replica replica, SourceId source) {
+    if (ReplicaRow.of(tx, replica.disk()).filter(row -> !row.follows(source)).isPresent()) {
+      throw superseded(replica, SuccessionRow.of(tx, replica.disk()));
     }
   }
 
@@ -163,8 +140,8 @@ final class Succession {
         ProblemCode.DISK_EXISTS,
         "replica '%s' follows a disk that was restored on %s"
             .formatted(replica.disk().name(), SuccessionRow.describe(now.generation(), now.host())),
-        "Stop replicating this disk with 'varve replica forget', or upgrade this host to fail"
-            + " back.");
+        "Stop replicating this disk with 'varve replica forget', or bring it back with"
+            + " 'varve vm restore --failback'.");
   }
 
   private static String host(Words line, int at) {
@@ -174,8 +151,8 @@ final class Succession {
     return line.text(at);
   }
 
-  private static boolean hasAny(Replica replica, Words line, int firstId) {
-    for (int at = firstId; line.has(at); at++) {
+  private static boolean hasAny(Replica replica, Words line) {
+    for (int at = FIRST_ID; line.has(at); at++) {
       SnapshotRow common = replica.received().get(line.id(at));
       if (common != null && replica.owns(common)) {
         return true;

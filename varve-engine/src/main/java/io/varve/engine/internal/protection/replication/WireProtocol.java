@@ -21,34 +21,20 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One end of a connection between two Varves: lines of words, and data in pieces. Input is bounded
 /// before it is stored.
 final class WireProtocol {
   static final String HELLO = "varve-copy";
-  static final String VERSION = "1";
+  private static final String VERSION = "1";
 
-  /// Feature: the receiver creates the replica of a fast clone as a fast clone.
-  static final String CLONES = "clones";
-
-  /// Feature: the receiver stores whole trees and VM states, and follows reverts and renames.
-  static final String TREES = "trees";
-
-  /// Feature: the peer records the ids and generations of VMs, and the former names of replicas.
-  static final String GENERATIONS = "generations";
-
-  /// Feature: the peer verifies what it sends and receives against the checksums of the source.
-  static final String CHECKSUMS = "checksums";
-
-  /// Feature: the peer holds the snapshots that live restores read.
-  static final String HOLDS = "holds";
-
-  /// Feature: the peer stores the settings of a VM's host with its replicas.
-  static final String SETTINGS = "settings";
+  /// The last feature in the greetings of 0.3.0. Earlier releases do not announce it.
+  private static final String SETTINGS = "settings";
 
   static final String NONE = "-";
-  static final int PIECE = 1 << 18;
+  private static final int PIECE = 1 << 18;
   private static final int LONGEST_LINE = 1 << 14;
 
   /// Small, so that bulk data bypasses the buffers.
@@ -154,14 +140,30 @@ final class WireProtocol {
     throw new RefusedException(code, "on " + peer + ": " + line.text(2), line.text(3));
   }
 
-  static void requireVersion(Words hello) {
+  /// Sends the first line. Releases up to 0.4.0 use only the features that it lists.
+  void greet(String hello, String... features) throws IOException {
+    request(Stream.concat(Stream.of(hello, VERSION), Stream.of(features)).toArray());
+  }
+
+  /// Checks the peer's greeting.
+  void requireSupported(Words hello) {
     if (!hello.raw(1).equals(VERSION)) {
       throw new RefusedException(
           ProblemCode.DAMAGED_STREAM,
-          "the receiver uses copy protocol %s, and this Varve uses %s"
-              .formatted(hello.text(1), VERSION),
+          "%s uses copy protocol %s, and this Varve uses %s"
+              .formatted(peer, hello.text(1), VERSION),
           "Install the same Varve version on both hosts.");
     }
+    if (!hello.all().contains(SETTINGS)) {
+      throw outdatedPeer();
+    }
+  }
+
+  RefusedException outdatedPeer() {
+    return new RefusedException(
+        ProblemCode.HOST_OUTDATED,
+        peer + " runs a Varve older than 0.3.0",
+        "Upgrade %s to Varve 0.3.0 or later.".formatted(peer));
   }
 
   /// Writes a line; [#flush] sends it. Null is written as [#NONE].
@@ -227,67 +229,34 @@ final class WireProtocol {
         "Check that the login prints nothing and that it runs a Varve with 'disk receive'.");
   }
 
-  /// Sends a text in pieces.
+  /// Sends a text in pieces, each after its length.
   void sendText(String text) throws IOException {
-    try (OutputStream pieces = pieces()) {
-      pieces.write(text.getBytes(StandardCharsets.UTF_8));
+    byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+    for (int at = 0; at < bytes.length; at += PIECE) {
+      int length = Math.min(PIECE, bytes.length - at);
+      out.writeInt(length);
+      out.write(bytes, at, length);
     }
+    out.writeInt(0);
+    flush();
   }
 
   /// Reads what [#sendText] has sent.
   String receiveText(int maxBytes) throws IOException {
-    ByteArrayOutputStream text =
-        new ByteArrayOutputStream() {
-          @Override
-          public synchronized void write(byte[] piece, int offset, int length) {
-            if (count + length > maxBytes) {
-              throw unexpected("a text of more than " + maxBytes + " bytes");
-            }
-            super.write(piece, offset, length);
-          }
-        };
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
     outOfStep = true;
-    copyPieces(text);
-    outOfStep = false;
-    return text.toString(StandardCharsets.UTF_8);
-  }
-
-  /// Sends data in pieces; [OutputStream#close] sends the end marker.
-  OutputStream pieces() {
-    return new OutputStream() {
-      @Override
-      public void write(int b) throws IOException {
-        write(new byte[] {(byte) b}, 0, 1);
-      }
-
-      @Override
-      public void write(byte[] bytes, int offset, int length) throws IOException {
-        for (int at = 0; at < length; at += PIECE) {
-          int piece = Math.min(PIECE, length - at);
-          out.writeInt(piece);
-          out.write(bytes, offset + at, piece);
-        }
-      }
-
-      @Override
-      public void close() throws IOException {
-        out.writeInt(0);
-        out.flush();
-      }
-    };
-  }
-
-  /// Copies pieces up to the end marker.
-  ///
-  /// @throws EOFException if the connection ends before that
-  void copyPieces(OutputStream to) throws IOException {
-    byte[] piece = new byte[PIECE];
     for (int length = readInt(); length != 0; length = readInt()) {
       if (length < 0 || length > PIECE) {
         throw unexpected("a piece of " + length + " bytes");
       }
+      if (text.size() + length > maxBytes) {
+        throw unexpected("a text of more than " + maxBytes + " bytes");
+      }
+      byte[] piece = new byte[length];
       readFully(piece, length);
-      to.write(piece, 0, length);
+      text.writeBytes(piece);
     }
+    outOfStep = false;
+    return text.toString(StandardCharsets.UTF_8);
   }
 }

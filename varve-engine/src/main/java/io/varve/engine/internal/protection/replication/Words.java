@@ -62,15 +62,9 @@ record Words(List<String> all) {
     return raw(at).equals(WireProtocol.NONE) ? null : id(at);
   }
 
-  /// An id that peers of earlier versions do not send.
-  @Nullable UUID optionalId(int at) {
-    return has(at) ? idOrNull(at) : null;
-  }
-
-  /// Names that are separated by commas, and that peers of earlier versions do not send.
-  List<String> optionalNames(int at) {
-    List<String> names =
-        has(at) && !raw(at).isEmpty() ? List.of(raw(at).split(",", -1)) : List.of();
+  /// Names that are separated by commas.
+  List<String> names(int at) {
+    List<String> names = raw(at).isEmpty() ? List.of() : List.of(raw(at).split(",", -1));
     if (!names.stream().allMatch(Names::isValid)) {
       throw invalid();
     }

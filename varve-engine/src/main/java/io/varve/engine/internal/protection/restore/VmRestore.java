@@ -203,7 +203,6 @@ final class VmRestore implements OverlaySwitch.Host {
           .unreadable()
           .forEach(name -> losses.lost(disk.replica() + "@" + name));
     }
-    reader.limitations().forEach(context.config().progress()::warning);
     point.warnings().forEach(context.config().progress()::warning);
     if (!resumed && spec.vmId() == null && !target.isOwnSource()) {
       Namesakes.of(reader, inventory, spec.source(), spec.vm(), point.vm().id())

@@ -2,7 +2,6 @@
 package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.Clones;
-import io.varve.engine.Diffs;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Disks;
 import io.varve.engine.Snapshots;
@@ -29,7 +28,6 @@ public record EngineServices(
     Disks disks,
     Snapshots snapshots,
     Clones clones,
-    Diffs diffs,
     Vms vms,
     Function<String, VmView> listedVm,
     SnapshotLister snapshotLister,

@@ -144,7 +144,6 @@ class OffloadTest {
             null,
             varve.snapshots(),
             null,
-            null,
             withLimit(limit),
             null,
             null,

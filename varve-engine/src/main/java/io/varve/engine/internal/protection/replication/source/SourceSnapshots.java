@@ -149,9 +149,7 @@ public final class SourceSnapshots {
     return true;
   }
 
-  /// @param force take a snapshot even if the disks are unchanged
-  public Selection select(Copies.Snapshotting policy, boolean force, HookRunner hooks)
-      throws IOException {
+  public Selection select(Copies.Snapshotting policy, HookRunner hooks) throws IOException {
     group.disks().forEach(disk -> RestoreRow.requireComplete(context, disk.disk()));
     for (ResolvedDisk disk : group.disks()) {
       // A commit empties the active layer, so that the disk looks unchanged.
@@ -172,14 +170,14 @@ public final class SourceSnapshots {
       if (policy == Copies.Snapshotting.NEVER) {
         return new Selection(existing, upToDate, warnings, null);
       }
-      if (!force && policy == Copies.Snapshotting.UNLESS_SCHEDULED) {
+      if (policy == Copies.Snapshotting.UNLESS_SCHEDULED) {
         Map<String, SnapshotView> standing = EngineCall.withCachedRows(this::untilNextScheduled);
         if (!standing.isEmpty()) {
           return new Selection(
               standing, upToDate && standing.equals(existing), lacksOf(standing), null);
         }
       }
-      if (!force && upToDate && hasVmState(existing) && !(manual && isShortLived(existing))) {
+      if (upToDate && hasVmState(existing) && !(manual && isShortLived(existing))) {
         return new Selection(existing, upToDate, warnings, null);
       }
       return take(hooks);
