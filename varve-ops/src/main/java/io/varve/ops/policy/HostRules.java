@@ -44,14 +44,11 @@ public final class HostRules {
       boolean ended,
       Set<Setting<?>> own,
       @Nullable Policy applied,
-      @Nullable String summary) {
-    /// The summary of a VM that the rule leaves alone.
-    static final String OWN = "own";
-  }
+      @Nullable String summary) {}
 
   /// The file of a [Member].
   ///
-  /// @param settings the summary; always `own` now, so that 0.2.0 changes no such VM
+  /// @param settings the summary, which is read only in format 0
   /// @param format 0 in a record of 0.2.0
   record StoredMember(
       @Nullable String rule,
@@ -200,7 +197,7 @@ public final class HostRules {
     StoredMember stored =
         new StoredMember(
             member.rule,
-            Member.OWN,
+            null,
             1,
             member.vm,
             member.ended,
