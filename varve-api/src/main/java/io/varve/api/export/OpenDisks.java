@@ -2,7 +2,6 @@
 package io.varve.api.export;
 
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /// See `ServingWriter.Status`.
 ///
@@ -10,7 +9,6 @@ import org.jspecify.annotations.Nullable;
 
 public record OpenDisks(List<Disk> disks, boolean opening, boolean beginning, List<String> coming) {
   /// @param device the disk's ID, followed by `@` and a name for a snapshot
-  /// @param busyNanos null from an older server
   public record Disk(
       String device,
       String disk,
@@ -18,5 +16,5 @@ public record OpenDisks(List<Disk> disks, boolean opening, boolean beginning, Li
       boolean writable,
       int clients,
       int layers,
-      @Nullable Long busyNanos) {}
+      long busyNanos) {}
 }

@@ -26,7 +26,7 @@ public enum FindingCode {
   NO_QUORUM(AttentionKind.CLUSTER_PROBLEM),
   /// A member of the cluster is down, and not in maintenance.
   MEMBER_DOWN(AttentionKind.CLUSTER_PROBLEM),
-  /// A member's etcd is failing, or it cannot use a shared pool.
+  /// A member's etcd is failing, its Varve is too old, or it cannot use a shared pool.
   MEMBER_DEGRADED(AttentionKind.CLUSTER_PROBLEM),
 
   /// If a host failed now, it could not be fenced, a VM could not restart, or another host could

@@ -71,7 +71,7 @@ final class AdoptOption {
       }
       return session.call(VmOperations.PREVIEW_ADOPTIONS, new PreviewAdoptions(vms));
     } catch (ApiException e) {
-      // The caller may not adopt, there is no such domain, or an older server lacks the operation.
+      // The caller may not adopt, there is no such domain, or a 0.3.0 server lacks the operation.
       if (Set.of(403, 404, 405).contains(e.problem().status()) && !e.is("file-not-found")) {
         return List.of();
       }

@@ -75,7 +75,7 @@ final class DomainNames {
       if (e.problem().code().equals("conflict")) {
         throw e;
       }
-      // An older server lacks the operation. The command itself reports any other cause.
+      // The command itself reports the cause.
       return name;
     }
   }

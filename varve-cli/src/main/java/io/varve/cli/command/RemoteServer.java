@@ -2,8 +2,13 @@
 package io.varve.cli.command;
 
 import io.varve.api.Client;
+import io.varve.api.Observer;
+import io.varve.api.system.SystemOperations;
+import io.varve.api.system.SystemRequest;
+import io.varve.api.system.Version;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
+import io.varve.ops.system.PeerVersions;
 import io.varve.server.remote.ApiClient;
 import io.varve.server.tls.Fingerprint;
 import io.varve.server.tls.ServerTrust;
@@ -31,7 +36,11 @@ final class RemoteServer {
       throw new UsageException(
           "VARVE_TOKEN is not a token", "set it to the one line that 'varve token create' prints");
     }
-    return ApiClient.remote(url, trust(root), token.isEmpty() ? null : token);
+    Client server = ApiClient.remote(url, trust(root), token.isEmpty() ? null : token);
+    Version version =
+        server.call(SystemOperations.VERSION, new SystemRequest(), Observer.NONE).result();
+    PeerVersions.require("the server " + url, version.varve());
+    return server;
   }
 
   private static URI url(String text) {

@@ -38,7 +38,6 @@ final class TimelineText {
     try {
       return session.call(VmOperations.TIMELINE, new VmRequest(vm));
     } catch (ApiException e) {
-      // For example, an older server lacks the operation.
       session.note("replicas and backups are not listed: " + e.problem().detail());
       return NONE;
     }

@@ -2,7 +2,6 @@
 package io.varve.cli.command;
 
 import io.varve.api.ApiException;
-import io.varve.api.Problem;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.snapshot.RequestedKind;
@@ -34,6 +33,7 @@ import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -426,10 +426,6 @@ final class VmSnapshots {
 
     /// @throws ApiException if the revert would be refused
     private List<String> planned(VmRevertPreview preview) {
-      Problem refusal = preview.refusal();
-      if (refusal != null) {
-        throw new ApiException(refusal);
-      }
       List<String> lines = new ArrayList<>();
       lines.add(
           "vm %s: would be reverted to @%s; %s"
@@ -440,14 +436,8 @@ final class VmSnapshots {
                     case RESUME -> "the guest would resume";
                     case RESTART -> "the guest would restart";
                     case NONE -> "it would stay off";
-                    // An older server does not send the reason.
                     case REFUSED ->
-                        throw new ApiException(
-                            Problem.of(
-                                409,
-                                "vm-refused",
-                                "the revert would be refused",
-                                "check the VM: varve vm show " + preview.vm()));
+                        throw new ApiException(Objects.requireNonNull(preview.refusal()));
                   }));
       if (preview.fetchFrom() != null) {
         lines.add("  it would be fetched from " + preview.fetchFrom());

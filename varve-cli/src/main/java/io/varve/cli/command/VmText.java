@@ -397,7 +397,7 @@ final class VmText {
     if (Boolean.TRUE.equals(details.vm().mirrored())) {
       return "vm revert --to-original";
     }
-    // The revert to a compute snapshot itself restores the memory. An older server reports no kind.
+    // The revert to a compute snapshot itself restores the memory.
     boolean resumable =
         !details.externalStorage()
             && details.resumableSnapshots().contains(state.name())

@@ -108,8 +108,8 @@ public final class ClusterVms {
             409,
             "vm-refused",
             "no cluster has a record of VM '" + vm + "'",
-            "It must be a persistent libvirt domain with a disk in a shared pool, on a host that"
-                + " runs this release. On a single host, use 'virsh autostart'."));
+            "It must be a persistent libvirt domain with a disk in a shared pool. On a single"
+                + " host, use 'virsh autostart'."));
   }
 
   /// The ID of a VM that has a disk in a shared pool; null for any other.

@@ -8,8 +8,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
-/// What a host reports about its memory and storage. A host of an earlier release reports none, and
-/// does not read [VmRecord]s.
+/// What a host reports about its memory and storage.
 ///
 /// @param memoryBytes its physical memory
 /// @param availableBytes what its kernel could give to new processes

@@ -172,8 +172,7 @@ public final class VmMoves {
     if (status == null || !status.pools().containsAll(vm.pools())) {
       throw refusal(
           "no-target",
-          "host '%s' cannot use the pools of VM '%s', or runs an earlier release"
-              .formatted(target.name(), vm.name()),
+          "host '%s' cannot use the pools of VM '%s'".formatted(target.name(), vm.name()),
           "Choose another host: varve cluster status");
     }
     for (DiskOwner owner : owners) {

@@ -94,13 +94,6 @@ public final class VmPlacement {
     return new Choice(host, fits);
   }
 
-  /// The hosts that are available, but report no memory because they run an earlier release.
-  public List<Member> unmeasured() {
-    return hosts.stream()
-        .filter(host -> host.alive() && !host.maintenance() && !statuses.containsKey(host.id()))
-        .toList();
-  }
-
   private long free(Member host) {
     return free.getOrDefault(host.id(), 0L);
   }

@@ -20,6 +20,7 @@ import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.failover.ClusterVms;
+import io.varve.ops.system.PeerVersions;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -54,10 +55,13 @@ record ClusterChecks(OperationContext context, Inventory inventory, Findings fou
     Map<UUID, String> storage = ClusterHealth.storageProblems(context, view);
     for (Member member : view.members()) {
       String etcd = view.etcdProblems().get(member.id());
+      Problem problem =
+          etcd != null
+              ? ClusterHealth.voterFailing(member, etcd)
+              : PeerVersions.check("it", member.version()).orElse(null);
       if (!member.alive()) {
         down(member);
-      } else if (etcd != null) {
-        Problem problem = ClusterHealth.voterFailing(member, etcd);
+      } else if (problem != null) {
         found.add(
             FindingCode.MEMBER_DEGRADED,
             SubjectKind.HOST,

@@ -41,7 +41,7 @@ import java.util.Set;
 public final class ClusterSettings {
   static final String UNUSABLE = "setting-unusable";
 
-  /// Followed by a host's ID. A host of an earlier release has no such key.
+  /// Followed by a host's ID. A host that has only just joined has no such key.
   private static final String HOSTS = "settings-host/";
 
   /// The IDs of the operations that change settings, and whether they may add a need. The servers

@@ -107,7 +107,7 @@ public final class SharedUpkeep {
   }
 
   /// Runs the hooks of a snapshot on the host of its disks. Empty if this host has to run them:
-  /// there is no other host, or that is down or has an earlier release.
+  /// there is no other host, or that is down or has only just joined.
   private static Optional<HookResults> runHooks(OperationContext context, RunHooks request) {
     Cluster cluster = context.cluster().orElse(null);
     List<DiskOwner> owners = cluster == null ? List.of() : owners(context, request.disks());

@@ -56,7 +56,7 @@ final class RemoteWriter implements ServingWriter {
                     new VmDisk(each.device(), Path.of(each.file()), each.writable()),
                     each.clients(),
                     each.layers(),
-                    Objects.requireNonNullElse(each.busyNanos(), 0L)))
+                    each.busyNanos()))
             .toList();
     return new Status(disks, open.opening(), open.beginning());
   }

@@ -15,6 +15,7 @@ import io.varve.ops.Sha256;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.system.PeerVersions;
 import io.varve.ops.token.ClusterTokens;
 import io.varve.server.cluster.JoinProtocol.Application;
 import io.varve.server.cluster.JoinProtocol.Welcome;
@@ -114,6 +115,7 @@ final class Admissions {
     CertificateAuthority authority = config.authority();
     for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
       ClusterStore.Entry invitation = invitation(host);
+      PeerVersions.require("host '" + host.name() + "'", host.version());
       EtcdKeys.Snapshot keys =
           withQuorum(() -> registry.keys().list(Roster.HOSTS, Roster.ALIVE, ClusterTokens.PREFIX));
       Roster roster = Roster.of(keys, registry.roster().voters());

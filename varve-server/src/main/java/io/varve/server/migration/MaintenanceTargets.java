@@ -37,19 +37,8 @@ final class MaintenanceTargets {
     return records;
   }
 
-  /// A running VM may also go to a host of an earlier release, if no other has room for it.
   Optional<VmPlacement.Choice> choose(VmRecord vm) {
-    if (named != null) {
-      return Optional.of(placement.placeOn(vm, named));
-    }
-    Optional<VmPlacement.Choice> best = placement.place(vm, null);
-    return best.filter(VmPlacement.Choice::fits)
-        .or(() ->
-            placement.unmeasured().stream()
-                .filter(host -> vm.run().wanted() && !host.id().equals(source.id()))
-                .findFirst()
-                .map(host -> placement.placeOn(vm, host)))
-        .or(() -> best);
+    return named == null ? placement.place(vm, null) : Optional.of(placement.placeOn(vm, named));
   }
 
   /// The target of a running VM. One without a record, such as a transient domain, has no known

@@ -6,61 +6,35 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.cluster.Cluster;
-import io.varve.ops.cluster.ClusterStore;
-import io.varve.ops.cluster.Member;
 import io.varve.ops.failover.HostStatus;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.failover.VmRecords;
 import io.varve.server.takeover.TakeoverRecords.Stored;
 import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.UUID;
 
-/// Converts between [VmRecord]s and the copies that earlier releases keep for each host.
+/// Reads the copies of VM definitions that earlier releases stored for each host, before there were
+/// [VmRecord]s.
 record LegacyCopies(Cluster cluster, Takeovers engine, TakeoverRecords records, VmRecords vms) {
 
-  /// Keeps copies of this host's records while any host runs an earlier release, and deletes them
-  /// afterwards. A copy of a VM that has no record yet stays.
-  void publish() {
+  /// Deletes this host's copies, except those of its VMs that have no record yet.
+  void deleteObsolete() {
     UUID self = cluster.hostId();
-    Set<UUID> upgraded = HostStatus.all(cluster.store()).keySet();
-    boolean needed =
-        !cluster.recentView().hosts().stream().map(Member::id).allMatch(upgraded::contains);
-    Map<String, VmRecord> own = new HashMap<>();
-    vms.all().stream()
-        .filter(vm -> vm.host().equals(self) && !vm.isArriving())
-        .forEach(vm -> own.put(vm.name(), vm));
-    for (Stored<VmReport> old : records.vms(self)) {
-      VmReport copy = old.value();
-      VmRecord vm = own.remove(copy.name());
-      if (copy.state() != VmState.AT_HOME) {
-        continue;
+    for (Stored<VmReport> copy : records.vms(self)) {
+      String name = copy.value().name();
+      if (copy.value().state() == VmState.AT_HOME
+          && (hasRecord(self, name) || !engine.definedVms().contains(name))) {
+        records.deleteVm(self, copy);
       }
-      if (vm != null && needed) {
-        if (!copyOf(vm).equals(copy)) {
-          records.replaceVm(self, old.revision(), copyOf(vm));
-        }
-      } else if (vm != null || !engine.definedVms().contains(copy.name())) {
-        records.deleteVm(self, old);
-      }
-    }
-    if (needed) {
-      own.values().forEach(vm -> records.replaceVm(self, ClusterStore.ABSENT, copyOf(vm)));
     }
   }
 
-  private static VmReport copyOf(VmRecord vm) {
-    // An earlier release would start it with a new TPM.
-    PortableVm definition =
-        vm.vm().tpm()
-            ? vm.vm().withObstacle("the state of its TPM is stored on its host")
-            : vm.vm();
-    return new VmReport(vm.name(), definition, VmState.AT_HOME, false, null);
+  private boolean hasRecord(UUID host, String name) {
+    return vms.all().stream()
+        .anyMatch(vm -> vm.host().equals(host) && !vm.isArriving() && vm.name().equals(name));
   }
 
   /// The copies of a host that have not moved.
@@ -83,7 +57,7 @@ record LegacyCopies(Cluster cluster, Takeovers engine, TakeoverRecords records, 
     VmRecord.Run run = copy.wasRunning() ? VmRecord.Run.due(false) : VmRecord.Run.OFF;
     if (!vms.create(VmRecord.of(id, vm, pools, host).with(run))
         && !HostStatus.all(cluster.store()).containsKey(host)) {
-      // The record is from before the VM came to a host that does not update it.
+      // The record is from before the VM came to a host that stored only copies.
       vms.update(id, old -> old.host().equals(host) ? old.with(vm, pools).withFirmware(null) : old);
     }
   }

@@ -68,7 +68,7 @@ final class TakeoverRecords {
       String name, TakeoverPolicy.Mode mode, long delaySeconds, @Nullable String metadataServer) {}
 
   enum VmState {
-    /// A copy of its definition for the members of an earlier release; see [LegacyCopies].
+    /// A copy of its definition that an earlier release has stored; see [LegacyCopies].
     AT_HOME,
     /// Another host has a disk of it, so its host must stop it.
     TAKEN,
@@ -78,8 +78,8 @@ final class TakeoverRecords {
 
   /// Tells a host to give a VM up, unless it is [VmState#AT_HOME].
   ///
-  /// @param vm what its new host has got if it has moved; otherwise a copy for an earlier release
-  /// @param wasRunning serves members of an earlier release
+  /// @param vm what its new host has got if it has moved; otherwise one of the [LegacyCopies]
+  /// @param wasRunning tells the record that is made of such a copy whether to start the VM
   /// @param id limits it to the VM that has this ID; null for any VM of that name
   /// @param digest the [VmRecord#digest] that its new host has got
   record VmReport(

@@ -140,7 +140,7 @@ public final class TakeoverService {
         RECONCILE,
         new VmReconciler(cluster, local, vms, records, locks, events)::run);
     LegacyCopies copies = new LegacyCopies(cluster, local.engine(), records, vms);
-    tasks.start("vm-report", REPORT, _ -> copies.publish());
+    tasks.start("legacy-copies", REPORT, _ -> copies.deleteObsolete());
     handlers = new TakeoverHandlers(copies, local, locks, events);
     return () -> {
       handlers = null;

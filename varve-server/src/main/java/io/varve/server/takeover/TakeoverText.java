@@ -25,7 +25,6 @@ public final class TakeoverText {
       lines.add(result.host() + " owns no disks");
     }
     for (HostTakenOver.Vm vm : result.vms()) {
-      // The server of an earlier release names no host.
       String host = Objects.requireNonNullElse(vm.host(), result.by());
       String state = vm.started() ? "started on" : vm.defined() ? "defined on" : "not moved to";
       String rest =

@@ -86,7 +86,7 @@ final class VmTakeover {
     List<VmRecord> own = new ArrayList<>(ofHost());
     for (VmReport copy : copies.of(host.id())) {
       if (own.stream().noneMatch(vm -> vm.name().equals(copy.name()))) {
-        // An earlier release does not report whether the VM runs.
+        // A copy does not record whether the VM runs.
         PortableVm vm = Objects.requireNonNull(copy.vm());
         own.add(VmRecord.of(UUID.randomUUID(), vm, List.of(), host.id()).with(Run.due(false)));
       }
@@ -113,7 +113,7 @@ final class VmTakeover {
         .toList();
   }
 
-  /// Gives the VMs of an earlier release a record, before anything else changes.
+  /// Turns the [LegacyCopies] into records, before anything else changes.
   void adoptCopies() {
     for (VmReport copy : copies.of(host.id())) {
       try {
@@ -244,7 +244,7 @@ final class VmTakeover {
     Run run = wanted ? Run.due(!isAutomatic() || vm.run().requested()) : Run.OFF;
     VmPlacement.Choice choice = placement.place(vm.with(run), preferredHost()).orElse(null);
     if (choice == null) {
-      return "no host that is up has its pools and runs this release";
+      return "no host that is up has its pools";
     }
     UUID target = choice.host().id();
     if (vms.update(
@@ -255,7 +255,7 @@ final class VmTakeover {
     }
     for (Stored<VmReport> copy : records.vms(host.id())) {
       if (copy.value().name().equals(vm.name()) && copy.value().vm() != null) {
-        // Otherwise a member of an earlier release might define it too.
+        // Otherwise a repeated takeover would find the copy again.
         records.replaceVm(host.id(), copy.revision(), VmReport.of(vm, VmState.TAKEN));
       }
     }

@@ -145,6 +145,13 @@ class ClusterIT {
     String forWitness =
         h1.call(ClusterOperations.CREATE_TOKEN, new CreateJoinToken(null, true)).token();
     assertThatThrownBy(() -> h2.join(forWitness, false)).hasMessageContaining("only a witness");
+    System.setProperty("varve.version", "0.2.0");
+    try {
+      assertThatThrownBy(() -> h2.join(token, false))
+          .hasMessageContaining("host 'h2' runs Varve 0.2.0, which is too old");
+    } finally {
+      System.clearProperty("varve.version");
+    }
     apiToken(h2, "early");
     assertThat(refusal(() -> h2.join(token, false))).isEqualTo("token-exists");
     h2.command(TokenOperations.REVOKE, new RevokeToken("early"));

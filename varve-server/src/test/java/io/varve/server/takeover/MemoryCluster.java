@@ -34,6 +34,9 @@ final class MemoryCluster implements Cluster, ClusterStore {
   private long revision;
   boolean quorum = true;
 
+  /// Of the members that are added or changed from now on.
+  String version = "0.3.0";
+
   /// The result of [#recentView]; null for the current view.
   @Nullable ClusterView outdated;
 
@@ -51,7 +54,8 @@ final class MemoryCluster implements Cluster, ClusterStore {
     String address = "192.0.2." + name.substring(1);
     members.put(
         name,
-        new Member(id, name, address, 1, state == State.WITNESS, "1", alive, null, maintenance));
+        new Member(
+            id, name, address, 1, state == State.WITNESS, version, alive, null, maintenance));
   }
 
   void set(String name, State state) {

@@ -12,6 +12,7 @@ import io.varve.api.host.HostTakenOver;
 import io.varve.api.host.ShowTakeoverPlan;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverPlan;
+import io.varve.api.system.FindingCode;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
@@ -31,6 +32,7 @@ import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.failover.ClusterEvents;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.failover.VmRecords;
+import io.varve.ops.health.Checks;
 import io.varve.server.runtime.ServerLog;
 import io.varve.server.takeover.MemoryCluster.State;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
@@ -46,6 +48,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
@@ -163,7 +166,7 @@ class TakeoverHandlersTest {
     PortableVm vm =
         new PortableVm("shop", "", "<domain/>", Map.of(), List.of(), disks, false, false, "local");
     bed.records.putVm(bed.failedId, new VmReport("shop", vm, VmState.AT_HOME, false, null));
-    handlers = handlers(listing(id));
+    handlers = handlers(answering("idOf", id));
 
     takeOver(0);
 
@@ -172,12 +175,53 @@ class TakeoverHandlersTest {
         .containsExactly(tuple(id, vm, List.of("main")));
   }
 
-  /// The engine, as if its pools listed every VM under this id.
-  private Takeovers listing(UUID id) {
+  @Test
+  void aHostDeletesItsObsoleteCopiesAndWritesNone() {
+    UUID self = cluster.hostId();
+    PortableVm vm =
+        new PortableVm("shop", "", "<domain/>", Map.of(), List.of(), List.of(), false, false, null);
+    VmRecords vms = new VmRecords(cluster);
+    vms.create(VmRecord.of(new UUID(4, 4), vm, List.of("main"), self));
+    for (String name : List.of("shop", "deleted", "unrecorded")) {
+      bed.records.putVm(self, new VmReport(name, vm, VmState.AT_HOME, false, null));
+    }
+    bed.records.putVm(self, new VmReport("taken", null, VmState.TAKEN, false, null));
+    Takeovers engine = answering("definedVms", List.of("shop", "unrecorded"));
+
+    new LegacyCopies(cluster, engine, bed.records, vms).deleteObsolete();
+
+    assertThat(bed.records.vms(self))
+        .extracting(each -> each.value().name())
+        .containsExactly("taken", "unrecorded");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0.1.0, true", "0.2.0, true", "0.3.0, false", "0.10.0, false", "1.2.0, false"})
+  void aMemberBeforeTheOldestSupportedVersionIsAnUrgentFinding(String version, boolean outdated) {
+    cluster.version = version;
+    cluster.set("h3", MemoryCluster.State.UP);
+    Dispatcher member =
+        new Dispatcher(
+            new Dispatcher.Environment(
+                () -> bed.self,
+                context.home(),
+                context.clock(),
+                Map.of(),
+                () -> Optional.of(cluster)));
+
+    assertThat(Checks.run(member.context(context.caller(), Observer.NONE)).items())
+        .filteredOn(item -> item.code() == FindingCode.MEMBER_DEGRADED && item.urgent())
+        .extracting(item -> item.subject() + ": " + item.message())
+        .isEqualTo(
+            outdated ? List.of("h3: it runs Varve " + version + ", which is too old") : List.of());
+  }
+
+  /// The engine, with a fixed answer for one method.
+  private Takeovers answering(String name, Object answer) {
     InvocationHandler calls =
         (_, method, arguments) ->
-            method.getName().equals("idOf")
-                ? id
+            method.getName().equals(name)
+                ? answer
                 : method.invoke(Internals.of(bed.self).takeovers(), arguments);
     return (Takeovers)
         Proxy.newProxyInstance(

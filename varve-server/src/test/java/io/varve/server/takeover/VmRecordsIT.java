@@ -47,7 +47,6 @@ import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.view.Internals;
-import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.json.ApiJson;
@@ -64,7 +63,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Assertions;
@@ -426,24 +424,6 @@ class VmRecordsIT {
     }
     bed.host(1).call(VmOperations.REMOVE, new VmRequest("swap"));
     ClusterBed.await("the record is deleted", () -> bed.record("swap").isEmpty());
-  }
-
-  @Test
-  @Order(20)
-  void copiesForAnEarlierReleaseExistOnlyWhileAHostRunsIt() throws IOException {
-    ClusterStore store = bed.host(3).cluster().store();
-    TakeoverRecords copies = new TakeoverRecords(store);
-    UUID h3 = bed.host(3).cluster().hostId();
-    UUID h1 = bed.host(1).cluster().hostId();
-    bed.stop(1);
-    store.delete("status/" + h1);
-
-    ClusterBed.await("the copies exist", () -> copies.vms(h3).size() == 3);
-    assertThat(copies.vms(h3).getFirst().value().vm())
-        .isEqualTo(bed.record("db").orElseThrow().vm());
-
-    bed.resume(1);
-    ClusterBed.await("the copies are deleted", () -> copies.vms(h3).isEmpty());
   }
 
   @Test

@@ -192,6 +192,21 @@ class RemoteCliTest extends ApiTest {
   }
 
   @Test
+  void anOutdatedServerIsRefusedBeforeAnyChange() {
+    Cli cli = remote(bed.environment(bed.token("ci", "admin")));
+    System.setProperty("varve.version", "0.2.0");
+    Cli.Result result;
+    try {
+      result = cli.run("disk", "create", "p/new", "1M");
+    } finally {
+      System.clearProperty("varve.version");
+    }
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.err()).contains(bed.server.url().getAuthority(), "0.2.0", "0.3.0 or later");
+    assertThat(bed.local.ok("disk", "list").out()).doesNotContain("new");
+  }
+
+  @Test
   void whatWouldMeanSomethingElseRemotelyIsRefused() {
     Cli cli = remote(bed.environment(bed.token("ci", "admin")));
     for (String line :
