@@ -50,7 +50,7 @@ upgrade_from() {
   [ -d "$previous" ] || git clone -q --no-checkout . "$previous"
   git -C "$previous" checkout -q "$1"
   VARVE_BUILD_ONLY=yes "$previous/varve"
-  campaign tests 1 "-Dvarve.previous=$previous/varve-dist/target/fast/varve" ClusterUpgradeIT
+  campaign tests 1 "-Dvarve.previous=$previous/varve-dist/target/varve" ClusterUpgradeIT
 }
 
 newer_libvirt() {
