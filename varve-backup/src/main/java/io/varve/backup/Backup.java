@@ -46,7 +46,8 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
 
   /// True unless a schedule or upkeep took its snapshot.
   boolean isManual() {
-    return !manifest.scheduled() && !ManualBackups.isFromUpkeep(manifest.snapshot());
+    return !manifest.scheduled()
+        && !(manifest.automatic() && ManualBackups.isFromUpkeep(manifest.snapshot()));
   }
 
   /// The eight digits that restic prints.

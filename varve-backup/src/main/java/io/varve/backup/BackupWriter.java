@@ -109,9 +109,24 @@ final class BackupWriter {
                   .toList(),
               disk.isClone()));
     }
+    ReplicaSnapshot snapshot = source.disks().getFirst().snapshot();
+    Manifest earlier = earlierOfSnapshot();
+    boolean automatic = earlier == null ? snapshot.automatic() : earlier.automatic();
+    boolean scheduled =
+        earlier == null
+            ? automatic && Schedule.isSnapshotName(snapshot.name())
+            : earlier.scheduled();
     Manifest manifest =
         new Manifest(
-            source.name(), id, sequence, keep, isScheduled(), disks, source.state(), settings);
+            source.name(),
+            id,
+            sequence,
+            keep,
+            scheduled,
+            automatic,
+            disks,
+            source.state(),
+            settings);
     try {
       // A backup that could not be listed must not be written.
       return Manifest.decode(manifest.encode());
@@ -171,14 +186,13 @@ final class BackupWriter {
     return Tree.fits(files, blobs);
   }
 
-  /// A backup remains a scheduled one if its snapshot is renamed.
-  private boolean isScheduled() {
+  /// An earlier backup of the same snapshot, whose origin still applies after a rename.
+  private @Nullable Manifest earlierOfSnapshot() {
     BackupTarget.Disk first = source.disks().getFirst();
-    ReplicaSnapshot snapshot = first.snapshot();
     Earlier base = bases.get(first.name());
-    return base != null && base.snapshot.equals(snapshot.id())
-        ? base.backup.manifest().scheduled()
-        : snapshot.automatic() && Schedule.isSnapshotName(snapshot.name());
+    return base != null && base.snapshot.equals(first.snapshot().id())
+        ? base.backup.manifest()
+        : null;
   }
 
   /// The bytes that were uploaded, by [BackupTarget.Disk#name].

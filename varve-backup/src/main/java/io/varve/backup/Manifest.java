@@ -33,6 +33,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param sequence orders the backups of one source, whatever the clock did
 /// @param keep the retention of that source's backups; null keeps all
 /// @param scheduled a schedule took the snapshot, so only other such backups expire this one
+/// @param automatic Varve took the snapshot and named it
 /// @param state null for a disk without a VM
 /// @param settings see [Replicas.Settings]; null if none were stored
 public record Manifest(
@@ -41,6 +42,7 @@ public record Manifest(
     long sequence,
     @Nullable Keep keep,
     boolean scheduled,
+    boolean automatic,
     List<Disk> disks,
     @Nullable ReplicaState state,
     @Nullable String settings) {
@@ -51,6 +53,7 @@ public record Manifest(
 
   private static final int FORMAT = 1;
   private static final Pattern DEVICE = Pattern.compile("\\w[\\w-]{0,63}");
+  private static final Pattern TRANSFER_NAME = Pattern.compile("copy-[\\d-]+(-auto(-\\d+)*)?");
   private static final Pattern STATE_FILE = Pattern.compile("definition|file-[\\w.-]{1,200}");
 
   /// @param file its raw image in the tree
@@ -85,11 +88,12 @@ public record Manifest(
   }
 
   Manifest withKeep(@Nullable Keep changed) {
-    return new Manifest(name, source, sequence, changed, scheduled, disks, state, settings);
+    return new Manifest(
+        name, source, sequence, changed, scheduled, automatic, disks, state, settings);
   }
 
   Manifest withSettings(String changed) {
-    return new Manifest(name, source, sequence, keep, scheduled, disks, state, changed);
+    return new Manifest(name, source, sequence, keep, scheduled, automatic, disks, state, changed);
   }
 
   /// Without what describes the host, and not the snapshot.
@@ -107,7 +111,7 @@ public record Manifest(
                     List.of(),
                     false))
             .toList();
-    return new Manifest(name, source, sequence, keep, scheduled, plain, state, null);
+    return new Manifest(name, source, sequence, keep, scheduled, automatic, plain, state, null);
   }
 
   public Instant taken() {
@@ -127,7 +131,7 @@ public record Manifest(
   }
 
   Manifest withSequence(long changed) {
-    return new Manifest(name, source, changed, keep, scheduled, disks, state, settings);
+    return new Manifest(name, source, changed, keep, scheduled, automatic, disks, state, settings);
   }
 
   ObjectNode encode() {
@@ -140,6 +144,9 @@ public record Manifest(
             .put("keep", Objects.toString(keep, null));
     if (scheduled != Schedule.isSnapshotName(snapshot())) {
       json.put("scheduled", scheduled);
+    }
+    if (automatic != isAutomaticByDefault(scheduled, snapshot())) {
+      json.put("automatic", automatic);
     }
     ArrayNode list = json.putArray("disks");
     for (Disk disk : disks) {
@@ -169,6 +176,11 @@ public record Manifest(
       json.put("settings", settings);
     }
     return json;
+  }
+
+  /// The value of an absent `automatic`, which earlier releases never wrote.
+  private static boolean isAutomaticByDefault(boolean scheduled, String snapshot) {
+    return scheduled || TRANSFER_NAME.matcher(snapshot).matches();
   }
 
   private static void encode(ReplicaState state, ObjectNode json) {
@@ -213,12 +225,14 @@ public record Manifest(
     }
     String keep = Json.optionalText(json, "keep");
     String snapshot = disks.values().iterator().next().snapshot.name();
+    boolean scheduled = json.path("scheduled").booleanValue(Schedule.isSnapshotName(snapshot));
     return new Manifest(
         name(json, "name"),
         id(json, "source"),
         Json.number(json, "sequence", Long.MAX_VALUE / 2),
         keep == null ? null : Keep.parse(keep),
-        json.path("scheduled").booleanValue(Schedule.isSnapshotName(snapshot)),
+        scheduled,
+        json.path("automatic").booleanValue(isAutomaticByDefault(scheduled, snapshot)),
         List.copyOf(disks.values()),
         json.hasNonNull("state") ? state(json.path("state"), disks) : null,
         settings);

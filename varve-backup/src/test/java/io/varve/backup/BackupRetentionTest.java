@@ -262,6 +262,15 @@ class BackupRetentionTest {
   }
 
   @Test
+  void aUsersSnapshotThatIsNamedLikeOneOfUpkeepIsManual() throws IOException {
+    UUID id = UUID.randomUUID();
+    history.add(new ReplicaSnapshot(id, id, "copy-1-auto", null, now, 512, "", false, List.of()));
+    backUp("copy-1-auto");
+    backUp("copy-2-auto");
+    assertThat(list().of(VM)).extracting(Backup::isManual).containsExactly(true, false);
+  }
+
+  @Test
   void aBackupOfARevertedStateStaysAndDisplacesNoNewerState() throws IOException {
     source("old");
     backUp("new", "1");

@@ -25,8 +25,8 @@ public final class ManualBackups {
   /// More on one day come from a script. They are not protected once a later day has a backup.
   public static final int MAX_PER_DAY = 20;
 
-  /// Ends the name of a snapshot that upkeep takes for a transfer. The name is all that every
-  /// destination stores.
+  /// Ends the name of a snapshot that upkeep takes for a transfer. Destinations record only whether
+  /// Varve or a user took a snapshot, so names distinguish Varve's own from each other.
   public static final String UPKEEP_SUFFIX = "-auto";
 
   private static final Pattern UPKEEP_NAME =
@@ -34,11 +34,12 @@ public final class ManualBackups {
 
   private ManualBackups() {}
 
-  /// False if the snapshot is named like those of a schedule, or of upkeep's transfers.
+  /// For a snapshot that Varve took and named: true if a command's transfer took it.
   public static boolean isManual(String snapshot) {
     return !Schedule.isSnapshotName(snapshot) && !isFromUpkeep(snapshot);
   }
 
+  /// For a snapshot that Varve took and named: true if upkeep's transfer took it.
   public static boolean isFromUpkeep(String snapshot) {
     return UPKEEP_NAME.matcher(snapshot).matches();
   }

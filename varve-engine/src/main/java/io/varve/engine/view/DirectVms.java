@@ -29,7 +29,8 @@ public interface DirectVms {
   /// A snapshot from the time when the VM's mirrors had data.
   ///
   /// @param ids of its disks' snapshots, and of their originals
-  record Snapshot(String name, List<UUID> ids) {}
+  /// @param automatic a schedule or a replication took it, and no user has renamed it
+  record Snapshot(String name, List<UUID> ids, boolean automatic) {}
 
   /// @param obstacles what needs these snapshots, each with its fix
   record Leftovers(List<Snapshot> snapshots, List<String> obstacles) {}

@@ -67,7 +67,7 @@ public final class BackupHandlers {
       throws IOException {
     Destination to = Destinations.ofRepository(request.repository());
     RepositoryAccess.writable(context, to.name());
-    List<CreatedBackup> backups = new ArrayList<>();
+    List<Repository.Written> backups = new ArrayList<>();
     Transfers transfers =
         CopyHandlers.send(
             new SendDisks(
@@ -82,7 +82,7 @@ public final class BackupHandlers {
                 checkedKeep(request.keep()),
                 RepositoryHandlers.rate(request.rate()),
                 true,
-                written -> backups.add(of(written))),
+                backups::add),
             context);
     List<String> warnings = new ArrayList<>();
     for (Transfer transfer : transfers.copies()) {
@@ -93,16 +93,17 @@ public final class BackupHandlers {
                 .formatted(transfer.disk(), transfer.snapshot()));
       }
     }
-    for (CreatedBackup each : backups) {
-      StoredBackup backup = each.backup();
-      if (each.created() && backup.keep() != null && !backup.snapshot().matches("(auto|copy)-.*")) {
+    for (Repository.Written each : backups) {
+      Manifest backup = each.backup().manifest();
+      if (each.stored().isNew() && backup.keep() != null && !backup.automatic()) {
         warnings.add(
             "the retention also applies to %s@%s, so it expires like any other backup"
                 .formatted(backup.name(), backup.snapshot()));
       }
     }
     warnings.addAll(transfers.warnings());
-    return new CreatedBackups(backups, transfers.failed(), warnings);
+    return new CreatedBackups(
+        backups.stream().map(BackupHandlers::of).toList(), transfers.failed(), warnings);
   }
 
   private static @Nullable String checkedKeep(@Nullable String keep) {

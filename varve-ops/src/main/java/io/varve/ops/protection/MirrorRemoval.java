@@ -75,7 +75,7 @@ record MirrorRemoval(OperationContext context, ProtectionPlan plan, List<String>
                     .formatted(list, again));
   }
 
-  /// A drive that is away counts as having nothing, and so does a damaged backup. A named snapshot
+  /// A drive that is away counts as having nothing, and so does a damaged backup. A user's snapshot
   /// is listed in any case, because its backup expires.
   private List<String> onlyInMirrors(DirectVms.Leftovers leftovers) throws IOException {
     Set<UUID> stored = new HashSet<>();
@@ -87,8 +87,7 @@ record MirrorRemoval(OperationContext context, ProtectionPlan plan, List<String>
       }
     }
     return leftovers.snapshots().stream()
-        .filter(
-            each -> !stored.containsAll(each.ids()) || !each.name().matches("(auto|copy)-\\d.*"))
+        .filter(each -> !stored.containsAll(each.ids()) || !each.automatic())
         .map(DirectVms.Snapshot::name)
         .toList();
   }

@@ -573,9 +573,10 @@ class DirectBackupIT {
 
     vms.define("db");
     vms.protect("db", "--to repo::usb");
-    vms.ok("vm snapshot db@golden");
+    // A user's snapshot, although it is named like those of a transfer.
+    vms.ok("vm snapshot db@copy-1");
     vms.ok("backup create vm:db usb --no-snapshot");
-    assertThat(vms.ok("vm protect db --direct")).contains("only they keep @golden");
+    assertThat(vms.ok("vm protect db --direct")).contains("only they keep @copy-1");
   }
 
   @Test

@@ -77,6 +77,7 @@ import io.varve.engine.internal.store.StoreComponents;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.JournaledOperation;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.Resolver;
 import java.util.List;
@@ -260,7 +261,10 @@ public final class DiskComponents {
             reaper,
             (writer, disk, name) ->
                 takeLive.takeOne(
-                    writer, LiveDisk.of(context, writer, disk), name, true, PendingRemark.NONE));
+                    writer,
+                    LiveDisk.of(context, writer, disk),
+                    name,
+                    PendingRemark.takenBy(RemarkRow.Origin.JOB)));
     FlattenJob flatten =
         new FlattenJob(context, cut, reaper, access.sessions, activeLayers, readers);
     ReclaimJob reclaim = new ReclaimJob(context, spaces, punchFirst.punch());

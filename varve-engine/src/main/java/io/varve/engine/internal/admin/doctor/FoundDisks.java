@@ -7,7 +7,6 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
-import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.ComputeSnapshots;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.text.Names;
@@ -253,10 +252,18 @@ final class FoundDisks {
               disk,
               free,
               layer.id(),
-              AutomaticNames.is(free),
+              isListedAsAutomatic(layer, free),
               own.frozenEpochMillis()));
     }
     return rows;
+  }
+
+  /// The files do not record who took a snapshot, so one that the metadata lacks is a user's.
+  private boolean isListedAsAutomatic(FoundLayer layer, String name) {
+    return context
+        .read(tx -> tx.snapshotOfLayer(layer.id()))
+        .filter(row -> row.automatic() && row.name().equals(name))
+        .isPresent();
   }
 
   static String recoveredName(UUID layer) {

@@ -5,6 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.disk.merge.TakenSnapshot;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.AutomaticNames;
@@ -12,8 +13,7 @@ import io.varve.engine.model.DoctorReport;
 import java.io.IOException;
 import java.util.List;
 
-/// Finds temporary snapshots left by killed commands and jobs. They are only reported, because
-/// after a rescan nothing but the name distinguishes them from a user's snapshots.
+/// Finds temporary snapshots left by killed commands and jobs. It only reports them.
 final class LeftSnapshots {
   private LeftSnapshots() {}
 
@@ -25,7 +25,9 @@ final class LeftSnapshots {
         continue;
       }
       String name = poolDir.row().name() + "/" + disk.name() + "@" + row.name();
-      if (AutomaticNames.isForReading(row.name()) && !context.locks().isTaken(poolDir, row.id())) {
+      RemarkRow remark = context.read(tx -> RemarkRow.of(tx, disk, row.id()));
+      if (remark.isFrom(RemarkRow.Origin.READ, row.name())
+          && !context.locks().isTaken(poolDir, row.id())) {
         found.report(
             DoctorReport.Kind.LEFT_SNAPSHOT,
             null,
@@ -34,7 +36,8 @@ final class LeftSnapshots {
                 + " that, and the snapshot: varve snapshot delete "
                 + name
                 + ".");
-      } else if (AutomaticNames.isForJob(row.name()) && !context.read(tx -> hasJob(tx, row))) {
+      } else if (remark.isFrom(RemarkRow.Origin.JOB, row.name())
+          && !context.read(tx -> hasJob(tx, row))) {
         found.report(
             DoctorReport.Kind.LEFT_SNAPSHOT,
             null,

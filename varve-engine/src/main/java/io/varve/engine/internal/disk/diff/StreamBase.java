@@ -109,7 +109,7 @@ final class StreamBase {
             .onDisk(
                 disk,
                 again -> {
-                  deps.takeSnapshot().take(again, name, false, PendingRemark.NONE);
+                  deps.takeSnapshot().take(again, name, PendingRemark.NONE);
                   return named(name);
                 });
     // The disk may have changed before the snapshot. A result digest would also detect that.

@@ -6,6 +6,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.job.JobRun;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import java.io.IOException;
@@ -45,7 +46,10 @@ public final class TakenSnapshot {
     if (now != null && !now.family().equals(family)) {
       return Optional.empty();
     }
-    Optional<SnapshotRow> found = context.read(tx -> unneeded(tx, row.id()));
+    Optional<SnapshotRow> found =
+        context.read(tx ->
+            unneeded(tx, row.id())
+                .filter(each -> RemarkRow.isFrom(tx, row.pool(), each, RemarkRow.Origin.CLONE)));
     if (found.isEmpty()) {
       return Optional.of(0L);
     }
@@ -60,7 +64,9 @@ public final class TakenSnapshot {
             .freedBytes());
   }
 
-  /// The layer's snapshot, if it is automatic and has no hold and no clones.
+  /// The layer's snapshot, if it is automatic and has no hold and no clones. Earlier releases
+  /// derived that flag from the name, so a caller that did not take the snapshot itself must also
+  /// check its [RemarkRow.Origin].
   public static Optional<SnapshotRow> unneeded(CatalogTx tx, UUID layer) {
     return tx.snapshotOfLayer(layer)
         .filter(name -> name.automatic() && tx.hold(name.id()).isEmpty())

@@ -143,7 +143,10 @@ public record DiskMoments(
 
     /// Returns the jobs that merge its layer.
     private List<UUID> delete(ResolvedDisk found) throws IOException {
-      Optional<SnapshotRow> row = context.read(tx -> TakenSnapshot.unneeded(tx, snapshot.layer()));
+      Optional<SnapshotRow> row =
+          context
+              .read(tx -> TakenSnapshot.unneeded(tx, snapshot.layer()))
+              .filter(now -> now.name().equals(snapshot.name()));
       if (row.isEmpty()) {
         return List.of();
       }

@@ -36,6 +36,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -199,10 +200,14 @@ public record DirectVmsImpl(
   public Leftovers leftovers(String vm) {
     return Problems.guard(() -> {
       Map<String, List<UUID>> ids = new LinkedHashMap<>();
+      Set<String> ofUsers = new HashSet<>();
       Set<String> obstacles = new LinkedHashSet<>();
       for (ResolvedDisk disk : allMirrors(require(vm))) {
         for (SnapshotView view : snapshots.list(address(disk))) {
           ids.computeIfAbsent(view.name(), _ -> new ArrayList<>()).add(view.id());
+          if (!replication().isAutomatic(disk, view)) {
+            ofUsers.add(view.name());
+          }
           String address = disk.address() + "@" + view.name();
           view.clones()
               .forEach(clone ->
@@ -225,7 +230,8 @@ public record DirectVmsImpl(
       }
       return new Leftovers(
           ids.entrySet().stream()
-              .map(each -> new Snapshot(each.getKey(), each.getValue()))
+              .map(each ->
+                  new Snapshot(each.getKey(), each.getValue(), !ofUsers.contains(each.getKey())))
               .toList(),
           List.copyOf(obstacles));
     });

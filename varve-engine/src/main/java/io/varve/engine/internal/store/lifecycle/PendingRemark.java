@@ -86,9 +86,9 @@ public final class PendingRemark {
             .withList(VM_DISKS, vmDisks));
   }
 
-  /// Marks a snapshot that is taken only to be replicated.
-  public static PendingRemark forReplication() {
-    return new PendingRemark(new Args().with(ORIGIN, RemarkRow.Origin.REPLICATION));
+  /// Marks a snapshot that Varve takes for its own use. For a schedule, see [#scheduled].
+  public static PendingRemark takenBy(RemarkRow.Origin origin) {
+    return new PendingRemark(new Args().with(ORIGIN, origin));
   }
 
   /// For the copy of a snapshot.
@@ -139,7 +139,16 @@ public final class PendingRemark {
 
   /// True if a schedule or a replication takes the snapshot.
   public boolean isUnattended() {
-    return values.textOrNull(ORIGIN) != null;
+    return origin(values).isUnattended();
+  }
+
+  /// True if Varve takes the snapshot as a step of another operation.
+  public boolean isIncidental() {
+    return origin(values).isIncidental();
+  }
+
+  private static RemarkRow.Origin origin(Args values) {
+    return RemarkRow.Origin.of(String.valueOf(values.textOrNull(ORIGIN)));
   }
 
   /// The value for the journal; null if there is nothing to commit.
@@ -181,14 +190,14 @@ public final class PendingRemark {
   }
 
   private static RemarkRow.Mark mark(CatalogTx tx, Args values, DiskRow disk, String name) {
-    RemarkRow.Origin origin = RemarkRow.Origin.of(String.valueOf(values.textOrNull(ORIGIN)));
+    RemarkRow.Origin origin = origin(values);
     return switch (origin) {
       // The name shows later whether a received snapshot was renamed here.
       case USER ->
           values.textOrNull(REPLICA_OF) == null
               ? RemarkRow.Mark.NONE
               : new RemarkRow.Mark(origin, name, null, 0, "");
-      case REPLICATION -> new RemarkRow.Mark(origin, name, null, 0, "");
+      case REPLICATION, CLONE, READ, JOB -> new RemarkRow.Mark(origin, name, null, 0, "");
       case SCHEDULE -> {
         String vm = values.textOrNull(VM);
         yield new RemarkRow.Mark(

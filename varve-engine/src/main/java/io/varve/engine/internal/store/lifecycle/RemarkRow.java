@@ -82,7 +82,23 @@ public record RemarkRow(
     /// A schedule, or on a replica any automatic process of the sender. Retention deletes it.
     SCHEDULE,
     /// Replication, which deletes it when no replica needs it.
-    REPLICATION;
+    REPLICATION,
+    /// A clone of a disk's current state. The job that flattens a full clone deletes it.
+    CLONE,
+    /// A command that reads a running disk, and deletes it afterwards.
+    READ,
+    /// A job that merges into an active layer, and deletes it at once.
+    JOB;
+
+    /// True if the snapshot is taken only as a step of another operation.
+    boolean isIncidental() {
+      return this == CLONE || this == READ || this == JOB;
+    }
+
+    /// True if the snapshot is part of a schedule's or a replica's history.
+    boolean isUnattended() {
+      return this == SCHEDULE || this == REPLICATION;
+    }
 
     /// An origin from a later version counts as a user, so that nothing deletes its snapshot.
     static Origin of(String name) {
@@ -93,7 +109,7 @@ public record RemarkRow(
     }
   }
 
-  /// The claim of a schedule or of replication on a snapshot.
+  /// The claim of its origin on a snapshot.
   ///
   /// @param name the snapshot's original name. A user who renames the snapshot takes it over
   /// @param taken when it was taken, on the sender if it was received
@@ -124,9 +140,14 @@ public record RemarkRow(
         ROWS.in(tx, pool).get(snapshot.id()).map(row -> row.mark.taken).orElse(null));
   }
 
-  /// True if no user took the snapshot or has renamed it.
+  /// True if a schedule or a replication took the snapshot, and no user has renamed it.
   public boolean isAutomatic(String currentName) {
-    return mark.origin != Origin.USER && mark.name.equals(currentName);
+    return mark.origin.isUnattended() && mark.name.equals(currentName);
+  }
+
+  /// True if Varve took the snapshot as a step of another operation, and no user has renamed it.
+  public boolean isIncidental(String currentName) {
+    return mark.origin.isIncidental() && mark.name.equals(currentName);
   }
 
   /// Null if the snapshot never expires, or if the stored time is invalid.
@@ -137,6 +158,14 @@ public record RemarkRow(
   /// True if the snapshot has this origin and has not been renamed.
   public boolean isFrom(Origin origin, String currentName) {
     return mark.origin == origin && mark.name.equals(currentName);
+  }
+
+  /// Like [#isFrom(Origin, String)]; false for a snapshot without a row.
+  public static boolean isFrom(CatalogTx tx, UUID pool, SnapshotRow snapshot, Origin origin) {
+    return ROWS.in(tx, pool)
+        .get(snapshot.id())
+        .filter(row -> row.isFrom(origin, snapshot.name()))
+        .isPresent();
   }
 
   public RemarkRow withDescription(String text) {

@@ -8,9 +8,9 @@ import java.util.UUID;
 import java.util.function.Predicate;
 
 /// Names the snapshots that Varve takes automatically: for a clone, to read a running disk, or for
-/// a job.
+/// a job. A name is no evidence of who took a snapshot; its remark records that.
 public final class AutomaticNames {
-  public static final String PREFIX = "clone-";
+  private static final String PREFIX = "clone-";
 
   private static final String READ = "now";
   private static final DateTimeFormatter STAMP =
@@ -18,16 +18,6 @@ public final class AutomaticNames {
   private static final int MAX_NAME_LENGTH = 63;
 
   private AutomaticNames() {}
-
-  /// True if the name has the prefix of an automatic snapshot.
-  public static boolean is(String name) {
-    return name.startsWith(PREFIX) || name.startsWith(READ + "-");
-  }
-
-  /// True if the name has the form that [#forReading] returns.
-  public static boolean isForReading(String name) {
-    return name.matches(READ + "-\\d{8}-\\d{6}(-\\d+)?");
-  }
 
   /// A name for the snapshot that backs a clone.
   public static String forClone(String clone, Instant now, Predicate<String> taken) {
@@ -42,11 +32,6 @@ public final class AutomaticNames {
   /// A name for a snapshot that a job takes, and deletes at once.
   public static String forJob(UUID job, Instant now, Predicate<String> taken) {
     return free(stem(job), now, taken);
-  }
-
-  /// True if the name has the form that [#forJob] returns.
-  public static boolean isForJob(String name) {
-    return name.matches(READ + "-job-[0-9a-f]{8}-\\d{8}-\\d{6}(-\\d+)?");
   }
 
   /// True if [#forJob] could have returned the name for this job.

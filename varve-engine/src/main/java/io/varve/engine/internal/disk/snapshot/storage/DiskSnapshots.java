@@ -7,6 +7,7 @@ import io.varve.engine.internal.access.machine.LiveDisk;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.Layers;
@@ -26,22 +27,17 @@ public record DiskSnapshots(
     Definitions definitions,
     TakeLiveSnapshot takeLive) {
 
-  /// @param name an unused snapshot name
-  public void take(ResolvedDisk found, String name, PendingRemark remark) throws IOException {
-    take(found, name, false, remark);
-  }
-
   /// Takes a snapshot to back a clone of the disk's current state, and returns its name.
   public String takeForClone(ResolvedDisk found, String clone) throws IOException {
     String name = AutomaticNames.forClone(clone, now(), each -> isTaken(found, each));
-    take(found, name, true, PendingRemark.NONE);
+    take(found, name, PendingRemark.takenBy(RemarkRow.Origin.CLONE));
     return name;
   }
 
   /// Takes a temporary snapshot, which the caller reads and then deletes, and returns its name.
   public String takeToRead(ResolvedDisk found) throws IOException {
     String name = AutomaticNames.forReading(now(), each -> isTaken(found, each));
-    take(found, name, true, PendingRemark.NONE);
+    take(found, name, PendingRemark.takenBy(RemarkRow.Origin.READ));
     return name;
   }
 
@@ -53,20 +49,20 @@ public record DiskSnapshots(
     return context.read(tx -> tx.snapshot(found.disk().id(), name)).isPresent();
   }
 
-  private void take(ResolvedDisk found, String name, boolean automatic, PendingRemark remark)
-      throws IOException {
+  /// @param name an unused snapshot name
+  public void take(ResolvedDisk found, String name, PendingRemark remark) throws IOException {
     definitions.requireReachable(List.of(found));
     definitions.requireNoPausedGuest(List.of(found));
     definitions.drift().requireNone(found);
     new NextStartGuard(context, connector)
         .requireForSnapshot(List.of(found), remark.isUnattended());
     try {
-      takeSnapshot.take(found, name, automatic, remark);
+      takeSnapshot.take(found, name, remark);
     } catch (ImageInUseException e) {
       Path file = found.poolDir().file(Layers.active(context, found.disk()));
       try (VmSession session = connector.search().holding(file, e)) {
         LiveDisk disk = LiveDisk.of(context, session, found);
-        takeLive.takeOne(session, disk, name, automatic, remark);
+        takeLive.takeOne(session, disk, name, remark);
       }
     }
   }

@@ -11,7 +11,6 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.StateMismatch;
-import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.image.CorruptImageException;
 import io.varve.image.WrongFormatException;
@@ -86,7 +85,7 @@ public final class LabelSnapshot extends StepListOperation<LabelSnapshot.Label> 
     if (row != null) {
       HoldRow hold = tx.hold(row.id()).orElse(null);
       tx.deleteSnapshot(row.id());
-      tx.insert(row.withName(it.name, row.automatic() && AutomaticNames.is(it.name)));
+      tx.insert(row.withName(it.name, row.automatic() && row.name().equals(it.name)));
       if (it.holder != null) {
         tx.insert(new HoldRow(row.id(), it.holder, String.valueOf(it.reason), it.when));
       } else if (hold != null && it.held) {

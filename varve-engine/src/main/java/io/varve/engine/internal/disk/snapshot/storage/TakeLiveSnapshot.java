@@ -120,7 +120,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       PendingRemark remark)
       throws IOException {
     Switcher switcher = (layers, request) -> session.vm().switchTo(layers, request);
-    return take(session, ready(session, disks), switcher, name, spec, whole, false, remark);
+    return take(session, ready(session, disks), switcher, name, spec, whole, remark);
   }
 
   /// Switches all disks. The layers are in the same order as the operation's disks.
@@ -150,7 +150,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                     layers.subList(0, served.size()),
                     layers.subList(served.size(), layers.size()),
                     request);
-    return take(guest, ready, switcher, name, spec, true, false, remark);
+    return take(guest, ready, switcher, name, spec, true, remark);
   }
 
   /// The switch of one VM, for which everything has been prepared.
@@ -187,7 +187,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                   switchPlain(guest, layers.subList(served.size(), layers.size()));
               return switchPlain(server, layers.subList(0, served.size())).and(first.troubles());
             });
-    return take(guest, ready, switcher, name, spec, true, false, remark);
+    return take(guest, ready, switcher, name, spec, true, remark);
   }
 
   private static SwitchOutcome switchPlain(VmSession writer, List<NewLayer> layers)
@@ -198,14 +198,11 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   }
 
   /// Takes a snapshot of a single disk of a VM.
-  ///
-  /// @param automatic true if Varve takes it as part of another operation
-  public void takeOne(
-      VmSession session, LiveDisk disk, String name, boolean automatic, PendingRemark remark)
+  public void takeOne(VmSession session, LiveDisk disk, String name, PendingRemark remark)
       throws IOException {
     List<Ready> ready = ready(session, List.of(disk));
     Switcher switcher = (layers, request) -> session.vm().switchTo(layers, request);
-    take(session, ready, switcher, name, VmSnapshotSpec.PLAIN, false, automatic, remark);
+    take(session, ready, switcher, name, VmSnapshotSpec.PLAIN, false, remark);
   }
 
   private SwitchOutcome take(
@@ -215,15 +212,14 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       String name,
       VmSnapshotSpec spec,
       boolean whole,
-      boolean automatic,
       PendingRemark remark)
       throws IOException {
     List<LiveDisk> disks = ready.stream().map(Ready::disk).toList();
     long reserve = spec.memory() ? requireSpaceForMemory(session, ready.getFirst().poolDir()) : 0;
     // An automatic snapshot of a served disk needs no VM state: it would record only that the
     // server had the disk open.
-    UUID state = automatic && session.isServer() ? null : context.newId();
-    List<Taken> all = taken(ready, name, spec, state, automatic, remark);
+    UUID state = remark.isIncidental() && session.isServer() ? null : context.newId();
+    List<Taken> all = taken(ready, name, spec, state, remark);
     List<Journal.Part> parts = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
       parts.add(part(ready.get(i).poolDir(), disks.get(i).found().disk().family(), all.get(i)));
@@ -320,7 +316,6 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
       String name,
       VmSnapshotSpec spec,
       @Nullable UUID state,
-      boolean automatic,
       PendingRemark remark) {
     return ready.stream()
         .map(each ->
@@ -330,7 +325,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                 each.next,
                 context.newId(),
                 name,
-                automatic,
+                remark.isIncidental(),
                 Timestamps.next(context.now(), each.active.createdMillis()),
                 group(ready, each.writer),
                 each.writer.equals(ready.getFirst().writer) ? state : null,

@@ -106,11 +106,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   }
 
   private <T> T ready(
-      ResolvedDisk found,
-      String name,
-      boolean automatic,
-      PendingRemark remark,
-      CloseQuietly.Work<Ready, T> taking)
+      ResolvedDisk found, String name, PendingRemark remark, CloseQuietly.Work<Ready, T> taking)
       throws IOException {
     PoolDirectory poolDir = found.poolDir();
     LayerRow active = Layers.active(context, found.disk());
@@ -127,7 +123,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
                   context.newId(),
                   context.newId(),
                   name,
-                  automatic,
+                  remark.isIncidental(),
                   Timestamps.next(remark.instant().orElseGet(context::now), active.createdMillis()),
                   null,
                   remark.encode(),
@@ -137,12 +133,10 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   }
 
   /// Takes a snapshot with an unused name, and returns its ID. The caller holds the family's lock.
-  public UUID take(ResolvedDisk found, String name, boolean automatic, PendingRemark remark)
-      throws IOException {
+  public UUID take(ResolvedDisk found, String name, PendingRemark remark) throws IOException {
     return ready(
         found,
         name,
-        automatic,
         remark,
         ready -> {
           run(
@@ -188,7 +182,6 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
       return ready(
           disks.get(open.size()),
           name,
-          false,
           remark,
           ready -> {
             open.add(ready);

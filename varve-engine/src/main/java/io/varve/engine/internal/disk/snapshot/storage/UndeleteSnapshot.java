@@ -7,10 +7,10 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.StateMismatch;
-import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -55,7 +55,11 @@ public final class UndeleteSnapshot extends StepListOperation<UndeleteSnapshot.B
             layer.disk(),
             name,
             layer.id(),
-            AutomaticNames.is(name),
+            RemarkRow.ROWS
+                .in(tx, layer.pool())
+                .get(snapshot)
+                .filter(remark -> remark.isIncidental(name))
+                .isPresent(),
             layer.frozenMillis()));
   }
 }

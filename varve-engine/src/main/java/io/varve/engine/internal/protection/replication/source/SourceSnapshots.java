@@ -16,6 +16,7 @@ import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.internal.protection.schedule.HookRunner;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
@@ -57,6 +58,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Selects or takes the snapshot that a [SourceGroup] is replicated from, and deletes snapshots
@@ -189,7 +191,10 @@ public final class SourceSnapshots {
   /// True if upkeep took these snapshots, and its next ones may displace them on the same day.
   private boolean isShortLived(Map<String, SnapshotView> snapshots) {
     boolean frequent = schedules.stream().anyMatch(each -> each.every().unit().isTimeBased());
-    return snapshots.values().stream()
+    return group.disks().stream()
+        .flatMap(disk ->
+            Stream.ofNullable(snapshots.get(disk.address()))
+                .filter(view -> replication.isAutomatic(disk, view)))
         .map(SnapshotView::name)
         .anyMatch(name ->
             ManualBackups.isFromUpkeep(name) || (frequent && Schedule.isSnapshotName(name)));
@@ -387,7 +392,7 @@ public final class SourceSnapshots {
   private Selection take(String name) throws IOException {
     Map<String, SnapshotView> taken = new LinkedHashMap<>();
     List<String> warnings = new ArrayList<>();
-    PendingRemark remark = PendingRemark.forReplication();
+    PendingRemark remark = PendingRemark.takenBy(RemarkRow.Origin.REPLICATION);
     VarveException vmFailure = null;
     String vm = group.atomicVm();
     if (vm != null) {
