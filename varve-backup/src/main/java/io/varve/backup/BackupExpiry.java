@@ -24,8 +24,7 @@ import java.util.stream.Collectors;
 
 /// Decides which backups of one source a rule deletes.
 ///
-/// Whatever the rule, the last good backup stays: the newest one that is not known to be damaged,
-/// to lack a disk or to have failed its boot test.
+/// Whatever the rule, the last good backup stays; see [BootEvidence#lastGood].
 ///
 /// @param explicit the command that writes a backup names the rule, which then counts each manual
 ///   backup separately. See [ManualBackups]
@@ -33,8 +32,6 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
   /// What only the host knows about a VM.
   ///
   /// @param detached the ids of disks that have left it. The last backup of each stays
-  /// @param boots the backup that was the newest when a periodic test last passed stays, because
-  ///   the later ones are untested or have failed
   public record Safeguards(Set<UUID> detached, BootEvidence boots) {
     public static final Safeguards NONE = new Safeguards(Set.of(), BootEvidence.NONE);
   }
@@ -60,7 +57,14 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
       expired.removeIf(
           each -> each.isManual() && !dated.contains(each) && !dates.latest(each).isBefore(today));
     }
-    for (Predicate<Backup> kind : neededKinds(damaged.negate())) {
+    Predicate<Backup> intact = damaged.negate();
+    expired.removeAll(
+        safeguards.boots.lastGood(
+            history,
+            each -> each.manifest().snapshot(),
+            Backup::taken,
+            intact.and(BackupExpiry::hasAllDisks)));
+    for (Predicate<Backup> kind : neededKinds(intact)) {
       history.reversed().stream().filter(kind).findFirst().ifPresent(expired::remove);
     }
     return expired;
@@ -125,14 +129,9 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
 
   /// The newest backup of each kind stays.
   private List<Predicate<Backup>> neededKinds(Predicate<Backup> intact) {
-    Predicate<Backup> whole = intact.and(BackupExpiry::hasAllDisks);
-    Predicate<Backup> good =
-        whole.and(each -> !safeguards.boots.failed().contains(each.manifest().snapshot()));
     // If no backup is good, the best that there is stays.
-    List<Predicate<Backup>> kinds = new ArrayList<>(List.of(intact, whole, good));
-    for (Instant time : safeguards.boots.passed()) {
-      kinds.add(good.and(each -> !each.taken().isAfter(time)));
-    }
+    List<Predicate<Backup>> kinds =
+        new ArrayList<>(List.of(intact, intact.and(BackupExpiry::hasAllDisks)));
     for (UUID disk : safeguards.detached) {
       Predicate<Backup> hasDisk =
           each -> each.manifest().disks().stream().anyMatch(one -> one.id().equals(disk));

@@ -9,16 +9,12 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.recovery.BootEvidence;
-import java.time.Instant;
-import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
-/// Finds the snapshots of a replica that stay whatever its retention: the newest good one, and the
-/// newest good one from before the last periodic boot test that passed. A snapshot is good if all
-/// disks of its VM have it, without known damage, and it has not failed a boot test.
+/// Finds the snapshots of a replica that stay whatever its retention; see [BootEvidence#lastGood].
 record LastGoodSnapshots(Context context, EngineServices services) {
   /// Their names; empty unless the disk is a replica.
   ///
@@ -32,20 +28,15 @@ record LastGoodSnapshots(Context context, EngineServices services) {
     BootEvidence boots =
         vm == null ? BootEvidence.NONE : BootEvidence.of(services.bootTests().get(), vm, null);
     List<UUID> disks = context.read(tx -> disksOfVm(tx, disk, replica, all.getLast().name()));
-    List<Instant> limits = new ArrayList<>(boots.passed());
-    limits.add(Instant.MAX);
-    Set<String> names = new HashSet<>();
-    for (Instant limit : limits) {
-      for (RetentionCandidate each : all.reversed()) {
-        if (!each.taken().isAfter(limit)
-            && !boots.failed().contains(each.name())
-            && isIntact(disk, disks, each.name())) {
-          names.add(each.name());
-          break;
-        }
-      }
-    }
-    return names;
+    return boots
+        .lastGood(
+            all,
+            RetentionCandidate::name,
+            RetentionCandidate::taken,
+            each -> isIntact(disk, disks, each.name()))
+        .stream()
+        .map(RetentionCandidate::name)
+        .collect(Collectors.toSet());
   }
 
   /// The replicas in this pool that have the disk's newest snapshot.
