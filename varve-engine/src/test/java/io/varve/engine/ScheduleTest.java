@@ -301,9 +301,9 @@ class ScheduleTest {
 
     assertThat(events)
         .extracting(event -> event.kind() + " " + event.subject())
-        .containsExactly("FAILED disk p/a", "TAKEN p/b");
+        .containsExactly("FAILED p/a", "TAKEN p/b");
     assertThat(names("a")).hasSize(2);
-    assertThat(varve.schedules().unreadable()).singleElement().asString().startsWith("disk p/a");
+    assertThat(varve.schedules().unreadable()).singleElement().asString().startsWith("p/a: ");
   }
 
   private static final class Died extends Error {

@@ -166,7 +166,7 @@ class VmRetentionTest {
 
     assertThat(machine.snapshots("a")).containsExactly("s");
     assertThat(events)
-        .extracting(UpkeepEvent::kind, UpkeepEvent::subject)
+        .extracting(UpkeepEvent::kind, event -> event.subject().toString())
         .contains(tuple(Kind.FAILED, "VM shop"));
   }
 

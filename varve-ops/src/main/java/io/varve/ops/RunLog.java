@@ -3,6 +3,7 @@ package io.varve.ops;
 
 import io.varve.api.run.Run;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.UpkeepEvent;
 import java.util.List;
 import java.util.Optional;
@@ -10,8 +11,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Receives what a request does for each VM. The first work or failure makes the request a run.
 /// Thread-safe.
-///
-/// A subject is `VM NAME` or a disk's address, as in an [UpkeepEvent].
 public interface RunLog {
   /// The progress and the warnings of the thread that has opened it belong to its subject.
   interface Work extends AutoCloseable {
@@ -20,12 +19,12 @@ public interface RunLog {
   }
 
   /// The subject is due.
-  void expect(String subject);
+  void expect(EventSubject subject);
 
   /// Begins the work on a subject.
   ///
   /// @throws java.util.concurrent.CancellationException if the run was cancelled
-  Work work(String subject);
+  Work work(EventSubject subject);
 
   /// Like [#work], for a transfer of disks that may turn out to be up to date.
   Work transfer(List<String> disks);
@@ -42,7 +41,7 @@ public interface RunLog {
   /// The subject's present state was saved.
   ///
   /// @param consistency null to look it up
-  void taken(String subject, String snapshot, @Nullable Consistency consistency);
+  void taken(EventSubject subject, String snapshot, @Nullable Consistency consistency);
 
   /// The bytes that the current thread's work has read, in place of those from its progress.
   void read(long bytes);
@@ -53,10 +52,10 @@ public interface RunLog {
   /// The transfer of a disk has ended, in whichever way.
   void finished(String disk);
 
-  void note(String subject, String text);
+  void note(EventSubject subject, String text);
 
   /// @param to null unless it concerns only that destination
-  void failed(String subject, @Nullable String to, String reason, @Nullable String cure);
+  void failed(EventSubject subject, @Nullable String to, String reason, @Nullable String cure);
 
   /// The run so far, as if it ended now; empty if the request is none.
   Optional<Run> soFar();

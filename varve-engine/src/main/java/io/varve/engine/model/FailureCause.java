@@ -32,6 +32,7 @@ public record FailureCause(FailureCause.Step step, String problem, String target
     SCRUB,
     /// The target is the VM.
     BOOT_TEST,
+    /// The target is the name of the hook, if that is known.
     HOOK,
     /// The target is the repository, as a destination.
     OBJECT_LOCK,

@@ -7,7 +7,6 @@ import org.jspecify.annotations.Nullable;
 
 /// An action that upkeep performed, would perform, or failed to perform.
 ///
-/// @param subject address of the disk, or name of the pool or VM
 /// @param snapshots the names of the affected snapshots, if any
 /// @param text a description for the user, without the subject
 /// @param cure the suggested fix; empty if no action is needed
@@ -18,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param cause null unless it is a failure
 public record UpkeepEvent(
     Kind kind,
-    String subject,
+    EventSubject subject,
     List<String> snapshots,
     String text,
     String cure,
@@ -37,7 +36,7 @@ public record UpkeepEvent(
   /// An event without a cause.
   public UpkeepEvent(
       Kind kind,
-      String subject,
+      EventSubject subject,
       List<String> snapshots,
       String text,
       String cure,
@@ -51,7 +50,7 @@ public record UpkeepEvent(
   /// An event of no schedule and no pool.
   public UpkeepEvent(
       Kind kind,
-      String subject,
+      EventSubject subject,
       List<String> snapshots,
       String text,
       String cure,
@@ -61,7 +60,8 @@ public record UpkeepEvent(
   }
 
   /// A failure of no schedule and no pool.
-  public static UpkeepEvent failed(String subject, FailureCause cause, String text, String cure) {
+  public static UpkeepEvent failed(
+      EventSubject subject, FailureCause cause, String text, String cure) {
     return new UpkeepEvent(
         Kind.FAILED, subject, List.of(), text, cure, 0, List.of(), List.of(), List.of(), cause);
   }

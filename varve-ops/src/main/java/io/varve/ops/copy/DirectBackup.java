@@ -11,6 +11,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
@@ -140,7 +141,7 @@ public final class DirectBackup {
       Request request,
       SequencedMap<Destination, RepositoryTarget> targets) {
     DirectVms engine = context.internals().directVms();
-    try (RunLog.Work _ = context.run().work("VM " + request.vm);
+    try (RunLog.Work _ = context.run().work(EventSubject.vm(request.vm));
         DirectVms.Session session = engine.open(request.vm)) {
       Result result = new DirectBackup(context, request, session).run(targets);
       report(context, request.vm, result);
@@ -152,7 +153,7 @@ public final class DirectBackup {
 
   private static void report(OperationContext context, String vm, Result result) {
     RunLog run = context.run();
-    String subject = "VM " + vm;
+    EventSubject subject = EventSubject.vm(vm);
     run.read(result.readBytes);
     if (!result.stored.isEmpty()) {
       run.taken(subject, result.name, result.reached);

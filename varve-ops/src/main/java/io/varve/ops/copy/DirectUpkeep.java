@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.replica.Destination;
@@ -39,7 +40,7 @@ public final class DirectUpkeep implements AutoCloseable {
   /// except drives that are absent; their next transfer reports them, and tries again.
   public DirectBackup.Result backUp(DirectBackup.Request request) {
     String vm = request.vm();
-    context.run().expect("VM " + vm);
+    context.run().expect(EventSubject.vm(vm));
     SequencedMap<Destination, RepositoryTarget> targets = new LinkedHashMap<>();
     Map<Destination, VarveException> failures = new LinkedHashMap<>();
     List<Destination> all = destinations(vm);
@@ -133,7 +134,7 @@ public final class DirectUpkeep implements AutoCloseable {
           backUp(DirectBackup.Request.automatic(context, vm, name, false, true));
       List<String> pools = context.internals().poolsOfVm(vm);
       Consumer<UpkeepEvent> report = event -> events.accept(event.withPools(pools));
-      String subject = "VM " + vm;
+      EventSubject subject = EventSubject.vm(vm);
       report.accept(
           new UpkeepEvent(
               UpkeepEvent.Kind.COPIED,

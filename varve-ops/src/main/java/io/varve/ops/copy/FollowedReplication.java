@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
@@ -109,7 +110,9 @@ public final class FollowedReplication {
         continue;
       }
       if (each.problem() != null) {
-        events.accept(each.to(), failure(each.what(), each.to(), null, each.problem(), cure(each)));
+        events.accept(
+            each.to(),
+            failure(EventSubject.parse(each.what()), each.to(), null, each.problem(), cure(each)));
       }
       if (!each.disks().isEmpty()) {
         byRights.computeIfAbsent(each.pools(), _ -> new ArrayList<>()).add(each);
@@ -152,7 +155,7 @@ public final class FollowedReplication {
     round.useHooks(text ->
         events.accept(
             String.join(", ", byDestination.keySet()),
-            UpkeepEvent.failed("hooks", FailureCause.of(Step.HOOK), text, "")));
+            UpkeepEvent.failed(EventSubject.of("hooks"), FailureCause.of(Step.HOOK), text, "")));
     List<Transfer> transfers = new ArrayList<>();
     byDestination.forEach((to, disks) -> {
       Route route =
@@ -174,13 +177,16 @@ public final class FollowedReplication {
       if (missing != null) {
         String reason = "only host '%s' can do that, and it is down".formatted(missing);
         String cure = "Start that host, or replicate to a destination that all hosts reach.";
-        events.accept(copy.to(), failure(copy.disk(), copy.to(), null, reason, cure));
+        events.accept(
+            copy.to(), failure(EventSubject.of(copy.disk()), copy.to(), null, reason, cure));
       } else if (ReplicationLapse.affects(copy)) {
         events.accept(copy.to(), lapse(copy));
       } else if (copy.followedElsewhere()) {
         events.accept(
             copy.to(),
-            note(copy.disk(), TransferResults.followedElsewhere(copy.disk(), copy.to())));
+            note(
+                EventSubject.of(copy.disk()),
+                TransferResults.followedElsewhere(copy.disk(), copy.to())));
       }
     }
   }
@@ -243,7 +249,7 @@ public final class FollowedReplication {
             events.accept(
                 each.to(),
                 note(
-                    disk,
+                    EventSubject.of(disk),
                     "not sent to %s: its destinations have changed since upkeep started"
                         .formatted(each.to())));
           } else if (claimed.computeIfAbsent(each.what(), _ -> claim(each, group.vm()))) {
@@ -276,7 +282,8 @@ public final class FollowedReplication {
       if (!reporter.updated.isEmpty()) {
         schedules
             .notice(disks, retention)
-            .ifPresent(text -> events.accept(route.to.toString(), note("VM " + vm.name(), text)));
+            .ifPresent(
+                text -> events.accept(route.to.toString(), note(EventSubject.vm(vm.name()), text)));
       }
     }
 
@@ -289,16 +296,17 @@ public final class FollowedReplication {
           events.accept(
               to,
               UpkeepEvent.failed(
-                      disk,
+                      EventSubject.of(disk),
                       FailureCause.of(Step.REPLICATION, obstacle.code()).at(to),
                       "this host " + obstacle.detail(),
                       cure)
-                  .withPools(pools(disk)));
+                  .withPools(pools(EventSubject.of(disk))));
         }
         return false;
       }
       if (!own.claim(followed)) {
-        events.accept(to, note(followed.what(), "another host sends it to " + to));
+        events.accept(
+            to, note(EventSubject.parse(followed.what()), "another host sends it to " + to));
         return false;
       }
       reportUncoveredDisks(followed, vm);
@@ -318,7 +326,7 @@ public final class FollowedReplication {
         events.accept(
             followed.to(),
             UpkeepEvent.failed(
-                "VM " + vm,
+                EventSubject.vm(vm),
                 FailureCause.of(Step.UNCOVERED_DISK).at(device),
                 UncoveredDisks.problem(device),
                 UncoveredDisks.cure("varve vm protect " + vm, view, List.of(device))));
@@ -332,13 +340,17 @@ public final class FollowedReplication {
       if (directory.detachedDisks(vm.name()).containsValue(copy.disk())) {
         // The finding about the detached disk has the fixes.
         return failure(
-            copy.disk(), copy.to(), null, "it has left VM '%s'".formatted(vm.name()), "");
+            EventSubject.of(copy.disk()),
+            copy.to(),
+            null,
+            "it has left VM '%s'".formatted(vm.name()),
+            "");
       }
     }
     String cure =
         "Resume it with 'varve replica send %s %s --follow', or end it with 'varve replica forget %1$s %2$s'."
             .formatted(copy.disk(), ShellWord.of(copy.to()));
-    return failure(copy.disk(), copy.to(), null, ReplicationLapse.PROBLEM, cure);
+    return failure(EventSubject.of(copy.disk()), copy.to(), null, ReplicationLapse.PROBLEM, cure);
   }
 
   private static String cure(Copies.Followed followed) {
@@ -367,7 +379,7 @@ public final class FollowedReplication {
   }
 
   private static UpkeepEvent failure(
-      String subject, String to, @Nullable ProblemCode code, String reason, String cure) {
+      EventSubject subject, String to, @Nullable ProblemCode code, String reason, String cure) {
     return UpkeepEvent.failed(
             subject,
             FailureCause.of(Step.REPLICATION, code).at(to),
@@ -377,11 +389,13 @@ public final class FollowedReplication {
   }
 
   /// The pool of a disk's address. Other subjects are sources that no longer exist.
-  private static List<String> pools(String subject) {
-    return subject.contains(":") ? List.of() : List.of(Addresses.pool(subject));
+  private static List<String> pools(EventSubject subject) {
+    return subject.kind() == EventSubject.Kind.DISK
+        ? List.of(Addresses.pool(subject.name()))
+        : List.of();
   }
 
-  private static UpkeepEvent note(String subject, String text) {
+  private static UpkeepEvent note(EventSubject subject, String text) {
     return new UpkeepEvent(Kind.NOTE, subject, List.of(), text, "", 0, List.of());
   }
 
@@ -407,28 +421,29 @@ public final class FollowedReplication {
             place.toString(),
             new UpkeepEvent(
                 kind,
-                outcome.disk(),
+                EventSubject.of(outcome.disk()),
                 outcome.sent(),
                 text,
                 "",
                 0,
                 outcome.jobs(),
                 List.of(),
-                pools(outcome.disk())));
+                pools(EventSubject.of(outcome.disk()))));
       }
       for (String warning : outcome.warnings()) {
         events.accept(
             place.toString(),
             warning.equals(problem)
-                ? failure(outcome.disk(), place.toString(), null, warning, "")
-                : note(outcome.disk(), warning));
+                ? failure(EventSubject.of(outcome.disk()), place.toString(), null, warning, "")
+                : note(EventSubject.of(outcome.disk()), warning));
       }
     }
 
     @Override
     public void failed(String disk, VarveException why) {
       events.accept(
-          place.toString(), failure(disk, place.toString(), why.code(), why.reason(), why.cure()));
+          place.toString(),
+          failure(EventSubject.of(disk), place.toString(), why.code(), why.reason(), why.cure()));
     }
   }
 }

@@ -9,6 +9,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Replicas;
@@ -198,7 +199,7 @@ final class ReplicationRound {
         if (!outcome.sent().isEmpty()) {
           log.stored(
               outcome.disk(), place.toString(), outcome.sent().getLast(), outcome.sentBytes());
-          outcome.warnings().forEach(text -> log.note(outcome.disk(), text));
+          outcome.warnings().forEach(text -> log.note(EventSubject.of(outcome.disk()), text));
         }
         log.finished(outcome.disk());
         listener.sent(outcome);
@@ -210,7 +211,7 @@ final class ReplicationRound {
         context
             .run()
             .failed(
-                disk,
+                EventSubject.of(disk),
                 place.toString(),
                 "not %s to %s: %s"
                     .formatted(CopyKind.at(place.toString()).participle(), place, why.reason()),

@@ -2,6 +2,7 @@
 package io.varve.ops.failover;
 
 import io.varve.api.Problem;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
@@ -32,7 +33,7 @@ public final class ClusterEvents {
   public record Event(
       Instant time,
       String action,
-      String subject,
+      EventSubject subject,
       List<String> pools,
       String message,
       String cure,
@@ -58,7 +59,7 @@ public final class ClusterEvents {
         new Event(
             clock.instant(),
             "hostFailed",
-            "host " + host,
+            EventSubject.of("host " + host),
             pools,
             message,
             "See: varve cluster status",
@@ -70,7 +71,7 @@ public final class ClusterEvents {
         new Event(
             clock.instant(),
             "vmFailed",
-            "VM " + vm.name(),
+            EventSubject.vm(vm.name()),
             vm.pools(),
             message,
             ClusterHealth.cure(vm.name()),
@@ -80,7 +81,8 @@ public final class ClusterEvents {
   public void changesLeftBehind(String vm, String message) {
     String cure = "Apply what you need on its new host, then delete that directory.";
     publish(
-        new Event(clock.instant(), "vmFailed", "VM " + vm, List.of(), message, cure, List.of()));
+        new Event(
+            clock.instant(), "vmFailed", EventSubject.vm(vm), List.of(), message, cure, List.of()));
   }
 
   private void publish(Event event) {
@@ -108,7 +110,7 @@ public final class ClusterEvents {
         context.auditScheduled(
             "cluster",
             event.action(),
-            event.subject(),
+            event.subject().toString(),
             event.pools(),
             Problem.of(503, "cluster-event", message, event.cure()));
         FailureCause cause =

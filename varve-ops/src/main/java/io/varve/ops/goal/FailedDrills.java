@@ -19,7 +19,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import tools.jackson.core.JacksonException;
@@ -57,7 +56,10 @@ public final class FailedDrills {
   }
 
   /// A VM that has failed stays failed if this drill has left it out, or could not test it.
-  public void record(DrillHost request, DrillReport report) throws IOException {
+  ///
+  /// @param skipped the names of the VMs that it has left out
+  public void record(DrillHost request, DrillReport report, List<String> skipped)
+      throws IOException {
     String source = Destinations.parse(request.source()).toString();
     Entry old = all().stream().filter(each -> each.source.equals(source)).findFirst().orElse(null);
     List<String> untested = new ArrayList<>(names(report, DrillOutcome.NOT_TESTED));
@@ -65,12 +67,7 @@ public final class FailedDrills {
         new TreeSet<>(names(report, DrillOutcome.NOT_BOOTED, DrillOutcome.NOT_RESTORED));
     List<String> open =
         (old == null ? List.<String>of() : old.failed)
-            .stream()
-                .filter(vm ->
-                    untested.contains(vm)
-                        || report.skipped().stream()
-                            .anyMatch(each -> each.matches(Pattern.quote(vm) + "[: ].*")))
-                .toList();
+            .stream().filter(vm -> untested.contains(vm) || skipped.contains(vm)).toList();
     failed.addAll(open);
     untested.removeAll(open);
     if (report.summary().ok() && open.isEmpty()) {

@@ -18,6 +18,7 @@ import io.varve.engine.file.HangGuard;
 import io.varve.engine.file.Presence;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
@@ -307,7 +308,8 @@ record DestinationChecks(
             !context.caller().isLimitedToPools()
                 && !each.cure().isEmpty()
                 && each.cause().equals(cause(copy))
-                && (copy.problemCode() != null || each.subject().equals(copy.disk())))
+                && (copy.problemCode() != null
+                    || each.subject().equals(EventSubject.of(copy.disk()))))
         .map(each -> each.cure().replaceFirst("[.]?$", ". Then try again"))
         .findFirst()
         .orElse("Try again; a failure prints its own fix");

@@ -220,7 +220,12 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
         FixCommand.upkeep()
             .after(cure.isEmpty() ? "Remove the cause" : cure.replaceFirst("[.]?$", "."));
     return subject == null
-        ? found.add(FindingCode.UPKEEP_FAILED, SubjectKind.SERVICE, failure.subject(), message, fix)
+        ? found.add(
+            FindingCode.UPKEEP_FAILED,
+            SubjectKind.SERVICE,
+            failure.subject().toString(),
+            message,
+            fix)
         : found.add(FindingCode.UPKEEP_FAILED, subject, message, fix);
   }
 

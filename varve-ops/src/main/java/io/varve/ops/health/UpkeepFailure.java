@@ -2,6 +2,7 @@
 package io.varve.ops.health;
 
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
@@ -28,16 +29,16 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
 
   /// Null if it is no VM, disk or pool.
   @Nullable ScheduleSubject subject(Inventory inventory) {
-    String text = failure.subject().replaceFirst("@.*", "");
-    if (inventory.disks().containsKey(text)) {
-      return ScheduleSubject.disk(text);
-    }
-    if (inventory.pools().stream().anyMatch(each -> each.name().equals(text))) {
-      return ScheduleSubject.pool(text);
-    }
-    return ScheduleSubject.parse(text)
-        .or(() -> ScheduleSubject.parse(text.replaceFirst(" ", ":")))
-        .orElse(null);
+    String name = failure.subject().name();
+    return switch (failure.subject().kind()) {
+      case VM -> ScheduleSubject.vm(name);
+      case DISK -> ScheduleSubject.disk(name);
+      case DOMAIN -> null;
+      case OTHER ->
+          inventory.pools().stream().anyMatch(each -> each.name().equals(name))
+              ? ScheduleSubject.pool(name)
+              : null;
+    };
   }
 
   UpkeepFailure judgedBy(Findings found) {
@@ -51,7 +52,7 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
     replace(
         context,
         old ->
-            old.subject().equals("VM " + vm)
+            old.subject().equals(EventSubject.vm(vm))
                 && Set.of(Step.SNAPSHOT, Step.POOL_FULL).contains(old.cause().step()),
         pool,
         failures);
@@ -61,7 +62,7 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
   ///
   /// @param subjects of all domains that the run has covered
   public static void replaceOfRule(
-      OperationContext context, Set<String> subjects, List<Failure> failures) {
+      OperationContext context, Set<EventSubject> subjects, List<Failure> failures) {
     replace(
         context,
         old -> subjects.contains(old.subject()) && old.cause().step() == Step.RULE,

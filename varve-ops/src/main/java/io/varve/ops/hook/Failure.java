@@ -5,6 +5,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.engine.integrity.Damage;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.Destination;
@@ -17,12 +18,11 @@ import org.jspecify.annotations.Nullable;
 /// Something that an administrator should be told about. Its subject, code and cause identify it,
 /// and its message does not.
 ///
-/// @param subject a pool, a disk's address, `VM NAME` or `host NAME`
 /// @param cure empty if none is known
 /// @param code null for an event that is no finding
 /// @param affects see [AttentionItem#affects]
 public record Failure(
-    String subject,
+    EventSubject subject,
     String message,
     String cure,
     @Nullable FindingCode code,
@@ -33,18 +33,20 @@ public record Failure(
     cause = Objects.requireNonNullElse(cause, FailureCause.UNKNOWN);
   }
 
-  public Failure(String subject, FailureCause cause, String message, String cure) {
+  public Failure(EventSubject subject, FailureCause cause, String message, String cure) {
     this(subject, message, cure, null, List.of(), cause);
   }
 
   public static Failure of(AttentionItem item, FailureCause cause) {
-    String subject =
+    EventSubject subject =
         switch (item.subjectKind()) {
-          case VM -> "VM " + item.subject();
-          case HOST -> "host " + item.subject();
-          case JOB -> "job " + item.subject();
-          case REPOSITORY -> Destination.repository(item.subject()).toString();
-          default -> item.subject();
+          case VM -> EventSubject.vm(item.subject());
+          case HOST -> EventSubject.of("host " + item.subject());
+          case JOB -> EventSubject.of("job " + item.subject());
+          case REPOSITORY -> EventSubject.of(Destination.repository(item.subject()).toString());
+          // The failure of a domain is reported as that of a service.
+          case SERVICE -> EventSubject.parse(item.subject());
+          default -> EventSubject.of(item.subject());
         };
     return new Failure(subject, item.message(), cure(item), item.code(), item.affects(), cause);
   }
@@ -61,8 +63,9 @@ public record Failure(
     return damage.affected().stream()
         .map(each -> each.subject().replaceFirst("@.*", ""))
         .distinct()
-        .map(name ->
-            ScheduleSubject.parse(name.replaceFirst(" ", ":")).orElse(ScheduleSubject.disk(name)))
+        .map(EventSubject::parse)
+        .map(each ->
+            each.isVm() ? ScheduleSubject.vm(each.name()) : ScheduleSubject.disk(each.name()))
         .toList();
   }
 
@@ -70,7 +73,7 @@ public record Failure(
   String identity() {
     return String.join(
         "\n",
-        subject,
+        subject.toString(),
         String.valueOf(code),
         cause.step().name(),
         cause.problem(),

@@ -93,7 +93,7 @@ public final class FindingHooks {
   private static List<Failure> latest(List<Failure> failures) {
     Map<List<String>, Failure> latest = new LinkedHashMap<>();
     failures.forEach(
-        each -> latest.put(List.of(each.subject(), String.valueOf(each.code())), each));
+        each -> latest.put(List.of(each.subject().toString(), String.valueOf(each.code())), each));
     return List.copyOf(latest.values());
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.view.VmDirectory;
@@ -14,15 +15,12 @@ import org.jspecify.annotations.Nullable;
 /// @param kind null for any
 record HookPattern(@Nullable Kind kind, String name) {
 
-  /// Also parses the subject of a failure, such as `VM web`.
   static HookPattern parse(@Nullable String text) {
     if (text == null) {
       return new HookPattern(null, "*");
     }
-    ScheduleSubject named =
-        ScheduleSubject.parse(text)
-            .or(() -> ScheduleSubject.parse(text.replaceFirst(" ", ":")))
-            .orElse(null);
+    ScheduleSubject named = ScheduleSubject.parse(text).orElse(null);
+
     if (named != null) {
       return new HookPattern(named.kind(), named.name());
     }
@@ -50,19 +48,19 @@ record HookPattern(@Nullable Kind kind, String name) {
   }
 
   /// The failure of a VM concerns its disks, and that of a disk its VM.
-  boolean matchesFailure(String subject, List<VmDirectory.Listing> vms) {
-    HookPattern failed = parse(subject);
-    if (failed.kind == Kind.VM) {
+  boolean matchesFailure(EventSubject subject, List<VmDirectory.Listing> vms) {
+    String failed = subject.name();
+    if (subject.isVm()) {
       // The boot test of a replica names its pool too.
-      return matchesVm(failed.name.substring(failed.name.indexOf('/') + 1))
-          || (failed.name.contains("/") && matchesStorage(failed.name))
+      return matchesVm(failed.substring(failed.indexOf('/') + 1))
+          || (failed.contains("/") && matchesStorage(failed))
           || vms.stream()
-              .filter(vm -> vm.name().equals(failed.name))
+              .filter(vm -> vm.name().equals(failed))
               .flatMap(vm -> vm.disks().stream())
               .anyMatch(this::matchesStorage);
     }
-    String address = failed.name.replaceFirst("@.*", "");
-    return matchesStorage(failed.name)
+    String address = failed.replaceFirst("@.*", "");
+    return matchesStorage(failed)
         || matchesStorage(address)
         || vms.stream().anyMatch(vm -> vm.disks().contains(address) && matchesVm(vm.name()));
   }

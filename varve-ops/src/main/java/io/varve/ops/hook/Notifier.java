@@ -4,6 +4,7 @@ package io.varve.ops.hook;
 import io.varve.api.hook.Hook;
 import io.varve.api.hook.HookEvent;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.text.Count;
 import io.varve.engine.view.VmDirectory;
@@ -78,7 +79,7 @@ public final class Notifier {
         boolean own =
             earlier != null
                 && each.cause().step() == FailureCause.Step.HOOK
-                && each.message().contains("hook '%s'".formatted(hook.name()));
+                && each.cause().target().equals(hook.name());
         if (!own && matches(hook, each, vms) && !sent.containsKey(key(hook, each))) {
           due.put(key(hook, each), each);
           current.add(key(hook, each));
@@ -111,7 +112,8 @@ public final class Notifier {
     HookPattern pattern = HookPattern.parse(hook.match());
     return hook.match() == null
         || pattern.matchesFailure(failure.subject(), vms)
-        || failure.affects().stream().anyMatch(each -> pattern.matchesFailure(each, vms));
+        || failure.affects().stream()
+            .anyMatch(each -> pattern.matchesFailure(EventSubject.parse(each), vms));
   }
 
   /// @param delayed when the first attempt has failed; null if this is the first
@@ -134,6 +136,7 @@ public final class Notifier {
                     Count.of(failures.size(), "failure"),
                     failures.stream()
                         .flatMap(each -> named(each).stream())
+                        .map(EventSubject::toString)
                         .distinct()
                         .collect(Collectors.joining(", "))))
         .with(
@@ -146,8 +149,8 @@ public final class Notifier {
   }
 
   /// Its subject, and the other VMs that it affects.
-  private static List<String> named(Failure failure) {
-    return Stream.concat(Stream.of(failure.subject()), failure.vms().stream().map(vm -> "VM " + vm))
+  private static List<EventSubject> named(Failure failure) {
+    return Stream.concat(Stream.of(failure.subject()), failure.vms().stream().map(EventSubject::vm))
         .distinct()
         .toList();
   }

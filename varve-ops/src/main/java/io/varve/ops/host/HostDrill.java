@@ -59,10 +59,7 @@ public final class HostDrill {
     if (source.isLocalPool() && source.name().equals(request.pool())) {
       throw ApiException.usage("a drill does not write to its source", "name another `pool`");
     }
-    HostDrill drill = new HostDrill(request, context);
-    DrillReport report = drill.run();
-    new FailedDrills(context.home()).record(request, report);
-    return report;
+    return new HostDrill(request, context).run();
   }
 
   private DrillReport run() throws IOException {
@@ -93,16 +90,20 @@ public final class HostDrill {
                       memory,
                       vms,
                       plan.source().damage().isEmpty()),
-                  result -> context.event(of(result)));
+                  each -> context.event(of(each)));
     }
-    return new DrillReport(
-        VerificationHandlers.of(report.summary()),
-        micros(report.duration()),
-        report.memoryBytes(),
-        report.networked(),
-        report.vms().stream().map(this::of).toList(),
-        plan.skipped(),
-        plan.source().damage());
+    DrillReport result =
+        new DrillReport(
+            VerificationHandlers.of(report.summary()),
+            micros(report.duration()),
+            report.memoryBytes(),
+            report.networked(),
+            report.vms().stream().map(this::of).toList(),
+            plan.describeSkipped(),
+            plan.source().damage());
+    new FailedDrills(context.home())
+        .record(request, result, plan.skipped().stream().map(HostSource.Skipped::vm).toList());
+    return result;
   }
 
   private Drill.Vm vm(HostSource source, VmPlan entry, Duration timeout) {

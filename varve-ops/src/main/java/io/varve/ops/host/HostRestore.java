@@ -157,7 +157,7 @@ public final class HostRestore {
         ok,
         steps,
         vms,
-        plan.skipped(),
+        plan.describeSkipped(),
         withheld,
         newestFirst.stream()
             .limit(1)

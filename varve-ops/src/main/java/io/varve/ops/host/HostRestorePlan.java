@@ -14,6 +14,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
+import io.varve.ops.host.HostSource.Skipped;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.protection.HostSettings;
@@ -41,7 +42,11 @@ import java.util.stream.Stream;
 /// @param skipped see [HostSource#skipped]
 /// @param lacksPool the request's pool is lost, and a VM needs it
 record HostRestorePlan(
-    HostSource source, List<VmPlan> entries, List<String> skipped, boolean lacksPool) {
+    HostSource source, List<VmPlan> entries, List<Skipped> skipped, boolean lacksPool) {
+  List<String> describeSkipped() {
+    return skipped.stream().map(Skipped::toString).toList();
+  }
+
   /// Pins what remains to be restored, until the result is closed. If that fails, each restore
   /// still pins its own snapshots.
   Closeable pin(RestoreHost request, OperationContext context) throws IOException {
@@ -133,7 +138,7 @@ record HostRestorePlan(
       VmPlanner planner,
       boolean poolLost)
       throws IOException {
-    List<String> skipped = new ArrayList<>(source.skipped());
+    List<Skipped> skipped = new ArrayList<>(source.skipped());
     List<HostSource.Vm> selected = ofHosts(source, present.keySet(), request, context, skipped);
     List<VmPlan> entries = new ArrayList<>();
     for (HostSource.Vm vm : selected) {
@@ -145,7 +150,7 @@ record HostRestorePlan(
               .filter(each -> host(vm).isEmpty() || host(vm).equals(host(each)))
               .flatMap(each -> Stream.ofNullable(present.get(each)))
               .anyMatch(local -> vm.name().equals(local.name()))) {
-        skipped.add(vm.name() + ": another VM of this name is restored");
+        skipped.add(new Skipped(vm.name(), "another VM of this name is restored"));
         continue;
       }
       long candidates =
@@ -159,7 +164,8 @@ record HostRestorePlan(
               "vm-not-found",
               Stream.concat(
                       Stream.of(source.name() + " has nothing to restore"),
-                      Stream.concat(skipped.stream(), source.damage().stream()))
+                      Stream.concat(
+                          skipped.stream().map(Skipped::toString), source.damage().stream()))
                   .collect(Collectors.joining("; ")),
               "List what it has: varve replica vms " + ShellWord.of(source.name())));
     }
@@ -187,7 +193,7 @@ record HostRestorePlan(
       Set<HostSource.Vm> present,
       RestoreHost request,
       OperationContext context,
-      List<String> skipped) {
+      List<Skipped> skipped) {
     if (request.fromHost().isEmpty()) {
       Set<String> hosts = new TreeSet<>();
       source.vms().stream()
@@ -212,7 +218,8 @@ record HostRestorePlan(
         selected.add(vm);
       } else {
         skipped.add(
-            vm.name() + (host == null ? ": its host is not recorded" : ": is of host " + host));
+            new Skipped(
+                vm.name(), host == null ? "its host is not recorded" : "is of host " + host));
       }
     }
     for (String host : request.fromHost()) {

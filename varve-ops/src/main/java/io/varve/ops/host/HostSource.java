@@ -32,9 +32,17 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param name of the source, as a destination
 /// @param vms templates before their clones
-/// @param skipped the others, each with the reason
+/// @param skipped the others
 /// @param damage the parts of the source that cannot be read
-record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> damage) {
+record HostSource(String name, List<Vm> vms, List<Skipped> skipped, List<String> damage) {
+  /// A VM that is left out.
+  record Skipped(String vm, String reason) {
+    @Override
+    public String toString() {
+      return vm + ": " + reason;
+    }
+  }
+
   /// @param selector the `snapshot` of a request for it
   /// @param settings null if the source has none, or none that are valid
   /// @param invalidSettings why they are not valid
@@ -167,7 +175,7 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
       if (excepted.isEmpty()) {
         context.warn("'%s' matches no further VM in %s".formatted(pattern, name));
       }
-      excepted.forEach(vm -> skipped.add(vm + ": excepted"));
+      excepted.forEach(vm -> skipped.add(new Skipped(vm, "excepted")));
       included.removeAll(excepted);
     }
     OtherDrives others = new OtherDrives(context, request, name);

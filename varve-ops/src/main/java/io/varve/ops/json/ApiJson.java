@@ -2,15 +2,19 @@
 package io.varve.ops.json;
 
 import io.varve.api.Operation;
+import io.varve.engine.model.EventSubject;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.EnumNamingStrategies;
 import tools.jackson.databind.JavaType;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.ValueDeserializer;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.module.SimpleModule;
 import tools.jackson.databind.node.ArrayNode;
@@ -25,7 +29,11 @@ public final class ApiJson {
 
   private static final JsonMapper MAPPER =
       JsonMapper.builder()
-          .addModule(new SimpleModule().addSerializer(Path.class, ToStringSerializer.instance))
+          .addModule(
+              new SimpleModule()
+                  .addSerializer(Path.class, ToStringSerializer.instance)
+                  .addSerializer(EventSubject.class, ToStringSerializer.instance)
+                  .addDeserializer(EventSubject.class, new SubjectReader()))
           .enumNamingStrategy(EnumNamingStrategies.KEBAB_CASE)
           .enable(MapperFeature.ACCEPT_CASE_INSENSITIVE_ENUMS)
           .enable(MapperFeature.INFER_RECORD_GETTERS_FROM_COMPONENTS_ONLY)
@@ -36,6 +44,13 @@ public final class ApiJson {
           .build();
 
   private ApiJson() {}
+
+  private static final class SubjectReader extends ValueDeserializer<EventSubject> {
+    @Override
+    public EventSubject deserialize(JsonParser parser, DeserializationContext context) {
+      return EventSubject.parse(context.readValue(parser, String.class));
+    }
+  }
 
   public static JsonMapper mapper() {
     return MAPPER;

@@ -16,7 +16,6 @@ import java.util.function.Consumer;
 public final class OptionalQuiescing {
   private static final FailureCause NOT_QUIESCED =
       FailureCause.of(FailureCause.Step.SNAPSHOT, "not-quiesced");
-  private static final String SUBJECT = "VM ";
 
   private OptionalQuiescing() {}
 
@@ -26,8 +25,8 @@ public final class OptionalQuiescing {
     return event ->
         events.accept(
             NOT_QUIESCED.equals(event.cause())
-                    && event.subject().startsWith(SUBJECT)
-                    && isExcused(context, event.subject().substring(SUBJECT.length()))
+                    && event.subject().isVm()
+                    && isExcused(context, event.subject().name())
                 ? new UpkeepEvent(
                     UpkeepEvent.Kind.NOTE,
                     event.subject(),

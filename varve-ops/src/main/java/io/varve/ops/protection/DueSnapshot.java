@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmSnapshotView;
@@ -34,7 +35,7 @@ final class DueSnapshot {
           events.add(event);
           context.run().event(event);
         };
-    try (RunLog.Work _ = context.run().work("VM " + name);
+    try (RunLog.Work _ = context.run().work(EventSubject.vm(name));
         DirectUpkeep backups = new DirectUpkeep(context)) {
       context
           .internals()

@@ -22,6 +22,7 @@ import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
@@ -98,7 +99,7 @@ final class ExtraBackup {
   private HostBackup run(List<HostRule> rules) {
     for (HostRule rule : rules) {
       Stream.concat(rule.covered().stream().map(VmPolicy::vm), rule.pending().stream())
-          .forEach(vm -> run.expect("VM " + vm));
+          .forEach(vm -> run.expect(EventSubject.vm(vm)));
       rule.skipped().forEach(each -> context.warn("not backed up: " + each));
     }
     for (HostRule rule : rules) {
@@ -116,7 +117,7 @@ final class ExtraBackup {
                         .limit(1)
                         .map(each ->
                             new Failure(
-                                "VM " + vm.name(),
+                                EventSubject.vm(vm.name()),
                                 FailureCause.of(FailureCause.Step.SNAPSHOT).at(result.id()),
                                 each.text(),
                                 Objects.toString(each.cure(), ""))))
@@ -127,14 +128,14 @@ final class ExtraBackup {
   }
 
   private void attempt(String vm, @Nullable String to, Step step) {
-    try (RunLog.Work _ = run.work("VM " + vm)) {
+    try (RunLog.Work _ = run.work(EventSubject.vm(vm))) {
       step.run();
     } catch (CancelledException e) {
       throw e;
     } catch (IOException | VarveException | ApiException e) {
       Problem problem = Problems.of(e);
       run.failed(
-          "VM " + vm,
+          EventSubject.vm(vm),
           to,
           to == null
               ? problem.detail()
@@ -151,7 +152,7 @@ final class ExtraBackup {
     ProtectionReport report = PolicyChange.protect(ProtectVm.of(address).build(), context);
     for (ProtectionStep step : report.steps()) {
       if (step.problem() != null) {
-        run.failed("VM " + report.vm(), null, step.problem(), step.cure());
+        run.failed(EventSubject.vm(report.vm()), null, step.problem(), step.cure());
       }
     }
     // A VM that has had its protection before may have no snapshot due.
@@ -175,7 +176,7 @@ final class ExtraBackup {
           .at(Destinations.parse(to))
           .filter(each -> each.drive() != null && !each.isConnected())
           .isPresent()) {
-        run.note("VM " + vm, "skipped %s, which is away".formatted(to));
+        run.note(EventSubject.vm(vm), "skipped %s, which is away".formatted(to));
       } else {
         connected.add(to);
       }
@@ -195,7 +196,7 @@ final class ExtraBackup {
 
   /// A transfer takes a snapshot if the VM has changed, and reports to the run.
   private void send(String vm, String to) throws IOException {
-    String subject = "VM " + vm;
+    EventSubject subject = EventSubject.vm(vm);
     Transfers result =
         CopyHandlers.send(
             new SendDisks(ScheduleSubject.vm(vm).argument(), to, false, false, null, false, false),
@@ -245,8 +246,8 @@ final class ExtraBackup {
                 null,
                 false),
             context);
-    run.taken("VM " + vm, taken.name(), Enums.convert(taken.reached(), Consistency.class));
-    taken.troubles().forEach(text -> run.note("VM " + vm, text));
+    run.taken(EventSubject.vm(vm), taken.name(), Enums.convert(taken.reached(), Consistency.class));
+    taken.troubles().forEach(text -> run.note(EventSubject.vm(vm), text));
     taken
         .notInPool()
         .forEach(device ->

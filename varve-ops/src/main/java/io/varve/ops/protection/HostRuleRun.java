@@ -18,6 +18,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
@@ -74,6 +75,10 @@ public final class HostRuleRun {
 
   private final List<ProtectionReport> covered = new ArrayList<>();
   private final List<ProtectionReport> ended = new ArrayList<>();
+
+  /// The part of `skipped` that has its own settings.
+  private final List<String> independent = new ArrayList<>();
+
   private final List<String> skipped = new ArrayList<>();
 
   private HostRuleRun(
@@ -119,7 +124,7 @@ public final class HostRuleRun {
       UpkeepFailure.replaceOfRule(
           context,
           domains.values().stream()
-              .map(address -> "domain " + HostRules.name(address))
+              .map(address -> EventSubject.domain(HostRules.name(address)))
               .collect(Collectors.toSet()),
           covered.stream()
               .filter(each -> !each.ok() && !resolver.isRegistered(each.vm()))
@@ -167,7 +172,7 @@ public final class HostRuleRun {
         result.ok(),
         List.of(),
         result.ended(),
-        result.skipped().stream().filter(each -> each.endsWith(HAS_OWN)).toList(),
+        run.independent,
         List.of());
   }
 
@@ -207,7 +212,7 @@ public final class HostRuleRun {
       } catch (RefusedException e) {
         events.accept(
             UpkeepEvent.failed(
-                "domains",
+                EventSubject.of("domains"),
                 FailureCause.of(FailureCause.Step.OTHER, e.code()),
                 e.reason(),
                 e.cure()));
@@ -220,7 +225,7 @@ public final class HostRuleRun {
     for (ProtectionStep step : vm.steps()) {
       if (step.problem() != null && step.part() != ProtectionPart.RETENTION) {
         return UpkeepEvent.failed(
-            "domain " + vm.vm(),
+            EventSubject.domain(vm.vm()),
             FailureCause.of(FailureCause.Step.RULE, Enums.word(step.part())),
             "the rule for all domains failed: " + step.problem(),
             Objects.requireNonNullElse(step.cure(), ""));
@@ -228,7 +233,7 @@ public final class HostRuleRun {
     }
     return new UpkeepEvent(
         UpkeepEvent.Kind.NOTE,
-        "VM " + vm.vm(),
+        EventSubject.vm(vm.vm()),
         List.of(),
         outcome + " by the rule for all domains",
         "",
@@ -395,7 +400,8 @@ public final class HostRuleRun {
     // Accepting a plain mirror is no reason to keep a protection.
     boolean overrides = !Set.of(Setting.PLAIN_MIRROR).containsAll(membership.own());
     if (membership.isIndependent(now.policy()) || (excepted && overrides)) {
-      skipped.add(domain.name() + ": " + HAS_OWN);
+      independent.add(domain.name() + ": " + HAS_OWN);
+      skipped.add(independent.getLast());
       settle(now, member);
       return;
     }

@@ -8,6 +8,7 @@ import io.varve.api.run.RunMessage.Level;
 import io.varve.api.run.RunState;
 import io.varve.api.run.RunVm;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.UpkeepEvent;
@@ -166,7 +167,7 @@ public final class RunRecorder implements RunLog {
     }
   }
 
-  private Optional<Subjects.Owner> owner(String subject) {
+  private Optional<Subjects.Owner> owner(EventSubject subject) {
     return isOpen() ? subjects.of(subject) : Optional.empty();
   }
 
@@ -180,7 +181,7 @@ public final class RunRecorder implements RunLog {
   }
 
   @Override
-  public void expect(String subject) {
+  public void expect(EventSubject subject) {
     owner(subject)
         .ifPresent(owner -> {
           synchronized (this) {
@@ -195,7 +196,7 @@ public final class RunRecorder implements RunLog {
   }
 
   @Override
-  public Work work(String subject) {
+  public Work work(EventSubject subject) {
     requireWanted();
     List<Subjects.Owner> owners = owner(subject).stream().toList();
     synchronized (this) {
@@ -208,7 +209,8 @@ public final class RunRecorder implements RunLog {
   @Override
   public Work transfer(List<String> disks) {
     requireWanted();
-    return new Scope(disks.stream().flatMap(disk -> owner(disk).stream()).toList());
+    return new Scope(
+        disks.stream().flatMap(disk -> owner(EventSubject.of(disk)).stream()).toList());
   }
 
   @Override
@@ -261,7 +263,7 @@ public final class RunRecorder implements RunLog {
 
   @Override
   public void event(UpkeepEvent event) {
-    String subject = event.subject();
+    EventSubject subject = event.subject();
     switch (event.kind()) {
       case TAKEN -> event.snapshots().forEach(name -> taken(subject, name, null));
       case UNCHANGED ->
@@ -288,7 +290,7 @@ public final class RunRecorder implements RunLog {
   }
 
   @Override
-  public void taken(String subject, String snapshot, @Nullable Consistency consistency) {
+  public void taken(EventSubject subject, String snapshot, @Nullable Consistency consistency) {
     owner(subject)
         .ifPresent(owner -> describe(owner, snapshot, consistency, entry -> entry.taken = true));
   }
@@ -327,14 +329,14 @@ public final class RunRecorder implements RunLog {
 
   @Override
   public void stored(String disk, String to, String snapshot, long bytes) {
-    owner(disk)
+    owner(EventSubject.of(disk))
         .ifPresent(owner ->
             describe(owner, snapshot, null, entry -> entry.stored(disk, to, snapshot, bytes)));
   }
 
   @Override
   public void finished(String disk) {
-    owner(disk)
+    owner(EventSubject.of(disk))
         .ifPresent(owner -> {
           synchronized (this) {
             Scope scope = scopes.get(Thread.currentThread());
@@ -346,7 +348,7 @@ public final class RunRecorder implements RunLog {
   }
 
   @Override
-  public void note(String subject, String text) {
+  public void note(EventSubject subject, String text) {
     if (live != null) {
       owner(subject)
           .ifPresent(owner -> {
@@ -359,7 +361,8 @@ public final class RunRecorder implements RunLog {
   }
 
   @Override
-  public void failed(String subject, @Nullable String to, String reason, @Nullable String cure) {
+  public void failed(
+      EventSubject subject, @Nullable String to, String reason, @Nullable String cure) {
     if (!failuresAreEvents) {
       error(owner(subject), subject, to, reason, cure);
     }
@@ -367,7 +370,7 @@ public final class RunRecorder implements RunLog {
 
   private synchronized void error(
       Optional<Subjects.Owner> owner,
-      String subject,
+      EventSubject subject,
       @Nullable String to,
       String text,
       @Nullable String cure) {

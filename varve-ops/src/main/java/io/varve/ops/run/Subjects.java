@@ -4,6 +4,7 @@ package io.varve.ops.run;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
@@ -11,15 +12,10 @@ import io.varve.ops.OperationContext;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the VM of an event's subject. Thread-safe.
 final class Subjects {
-  private static final Pattern VM = Pattern.compile("(?:VM |vm:|domain )(.+)");
-  private static final Pattern DISK = Pattern.compile("([^\\s:/@]+)/[^\\s:/@]+");
-
   /// A VM, or a disk without a VM.
   record Owner(String name, List<String> pools, boolean isVm) {}
 
@@ -35,22 +31,22 @@ final class Subjects {
   }
 
   /// Empty for a pool, a repository or a service.
-  Optional<Owner> of(String subject) {
-    Matcher vm = VM.matcher(subject);
-    if (vm.matches()) {
-      String name = vm.group(1);
-      Predicate<VmDirectory.Listing> named =
-          each -> each.name().equals(name) && !each.disks().isEmpty();
-      if (find(named).isEmpty()) {
-        refresh();
+  Optional<Owner> of(EventSubject subject) {
+    String name = subject.name();
+    return switch (subject.kind()) {
+      case VM, DOMAIN -> {
+        Predicate<VmDirectory.Listing> named =
+            each -> each.name().equals(name) && !each.disks().isEmpty();
+        if (find(named).isEmpty()) {
+          refresh();
+        }
+        yield Optional.of(find(named).orElseGet(() -> new Owner(name, List.of(), true)));
       }
-      return Optional.of(find(named).orElseGet(() -> new Owner(name, List.of(), true)));
-    }
-    Matcher disk = DISK.matcher(subject);
-    return disk.matches()
-        ? find(each -> each.disks().contains(subject))
-            .or(() -> Optional.of(new Owner(subject, List.of(disk.group(1)), false)))
-        : Optional.empty();
+      case DISK ->
+          find(each -> each.disks().contains(name))
+              .or(() -> Optional.of(new Owner(name, List.of(Addresses.pool(name)), false)));
+      case OTHER -> Optional.empty();
+    };
   }
 
   private Optional<Owner> find(Predicate<VmDirectory.Listing> wanted) {
@@ -87,7 +83,7 @@ final class Subjects {
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      context.run().note("VM " + owner.name, "its consistency is unknown: " + e.reason());
+      context.run().note(EventSubject.vm(owner.name), "its consistency is unknown: " + e.reason());
       return null;
     }
   }

@@ -2,6 +2,7 @@
 package io.varve.ops.schedule;
 
 import io.varve.engine.ProblemCode;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.replica.Destination;
@@ -37,7 +38,7 @@ final class AbsentDrives {
     known.clear();
   }
 
-  Optional<Absent> explain(String subject, FailureCause cause) {
+  Optional<Absent> explain(EventSubject subject, FailureCause cause) {
     if (cause.is(ProblemCode.DESTINATION_AWAY)) {
       return judge(Destinations.parse(cause.target()).withoutDisk());
     }
@@ -46,7 +47,7 @@ final class AbsentDrives {
             || cause.is(
                 ProblemCode.POOL_GONE, ProblemCode.IO_ERROR, ProblemCode.REPOSITORY_NOT_FOUND);
     return concernsStorage
-        ? named(cause.step() == FailureCause.Step.REPLICATION ? cause.target() : subject)
+        ? named(cause.step() == FailureCause.Step.REPLICATION ? cause.target() : subject.toString())
         : Optional.empty();
   }
 
@@ -89,6 +90,12 @@ final class AbsentDrives {
                 ? ""
                 : "; %s.%s".formatted(drive.describe(), drive.adviceToAdd()));
     return new UpkeepEvent(
-        UpkeepEvent.Kind.NOTE, entry.place().toString(), List.of(), text, "", 0, List.of());
+        UpkeepEvent.Kind.NOTE,
+        EventSubject.of(entry.place().toString()),
+        List.of(),
+        text,
+        "",
+        0,
+        List.of());
   }
 }

@@ -3,6 +3,7 @@ package io.varve.ops.schedule;
 
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.vm.VmOperations;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmIntakes;
@@ -26,7 +27,7 @@ record DriftUpkeep(OperationContext context, @Nullable String pool, UpkeepLog lo
               .distinct()
               .toList();
       if (pool == null || pools.contains(pool)) {
-        log.attempt("VM " + vm.name(), () -> run(vm.name(), pools));
+        log.attempt(EventSubject.vm(vm.name()), () -> run(vm.name(), pools));
       }
     }
   }
@@ -50,6 +51,7 @@ record DriftUpkeep(OperationContext context, @Nullable String pool, UpkeepLog lo
 
   private void note(String vm, String text) {
     log.report(
-        new UpkeepEvent(UpkeepEvent.Kind.NOTE, "VM " + vm, List.of(), text, "", 0, List.of()));
+        new UpkeepEvent(
+            UpkeepEvent.Kind.NOTE, EventSubject.vm(vm), List.of(), text, "", 0, List.of()));
   }
 }

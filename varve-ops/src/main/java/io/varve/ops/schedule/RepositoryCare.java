@@ -8,6 +8,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.replica.Destination;
@@ -47,7 +48,8 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      log.failed(to.toString(), FailureCause.of(step, e.code()).at(to.toString()), "", e);
+      log.failed(
+          EventSubject.of(to.toString()), FailureCause.of(step, e.code()).at(to.toString()), "", e);
     }
   }
 
@@ -92,6 +94,13 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
 
   private void note(String text) {
     log.report(
-        new UpkeepEvent(UpkeepEvent.Kind.NOTE, to.toString(), List.of(), text, "", 0, List.of()));
+        new UpkeepEvent(
+            UpkeepEvent.Kind.NOTE,
+            EventSubject.of(to.toString()),
+            List.of(),
+            text,
+            "",
+            0,
+            List.of()));
   }
 }

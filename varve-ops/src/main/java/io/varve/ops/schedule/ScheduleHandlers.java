@@ -17,6 +17,7 @@ import io.varve.api.schedule.SetSchedule;
 import io.varve.api.schedule.UpkeepReport;
 import io.varve.engine.Schedules;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
@@ -193,7 +194,7 @@ public final class ScheduleHandlers {
                 context,
                 List.of(
                     new Failure(
-                        "upkeep",
+                        EventSubject.of("upkeep"),
                         FailureCause.of(FailureCause.Step.OTHER, problem.code()),
                         problem.detail(),
                         Objects.requireNonNullElse(problem.cure(), ""))))

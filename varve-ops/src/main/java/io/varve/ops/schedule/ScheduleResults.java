@@ -42,7 +42,7 @@ final class ScheduleResults {
   static UpkeepEvent of(io.varve.engine.model.UpkeepEvent event) {
     return new UpkeepEvent(
         Enums.convert(event.kind(), UpkeepEventKind.class),
-        event.subject(),
+        event.subject().toString(),
         event.snapshots(),
         event.text(),
         event.cure().isEmpty() ? null : event.cure(),

@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 /// Records what upkeep did in the audit log, with the schedule as the actor.
 record UpkeepAudit(OperationContext context) {
   void scheduled(UpkeepEvent event) {
-    boolean vm = event.subject().startsWith("VM ");
+    boolean vm = event.subject().isVm();
     String delete = vm ? "deleteVmSnapshot" : "deleteSnapshot";
     String actor =
         event.schedules().isEmpty()
@@ -53,7 +53,7 @@ record UpkeepAudit(OperationContext context) {
           case FAILED -> Problem.of(422, "upkeep-failed", event.text(), event.cure());
           default -> null;
         };
-    String subject = event.subject().replaceFirst("^VM ", "");
+    String subject = event.subject().isVm() ? event.subject().name() : event.subject().toString();
     List<String> subjects =
         event.snapshots().isEmpty()
             ? List.of(subject)

@@ -6,6 +6,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
@@ -203,7 +204,7 @@ final class UpkeepLog {
     Problem problem = Problems.of(cause);
     notifyLater(
         new Failure(
-            "upkeep",
+            EventSubject.of("upkeep"),
             FailureCause.of(Step.OTHER, problem.code()),
             problem.detail(),
             Objects.requireNonNullElse(problem.cure(), "")));
@@ -223,8 +224,8 @@ final class UpkeepLog {
   /// Is reported once.
   synchronized void hookFailed(String text) {
     FailureCause cause = FailureCause.of(Step.HOOK);
-    notifyLater(new Failure("hooks", cause, text, ""));
-    UpkeepEvent event = UpkeepEvent.failed("hooks", cause, text, "");
+    notifyLater(new Failure(EventSubject.of("hooks"), cause, text, ""));
+    UpkeepEvent event = UpkeepEvent.failed(EventSubject.of("hooks"), cause, text, "");
     if (!events.contains(event)) {
       events.add(event);
       context.run().event(event);
@@ -232,7 +233,7 @@ final class UpkeepLog {
     }
   }
 
-  void attempt(String subject, WorkQueue.Step step) throws IOException {
+  void attempt(EventSubject subject, WorkQueue.Step step) throws IOException {
     try {
       step.run();
     } catch (CancelledException e) {
@@ -242,7 +243,7 @@ final class UpkeepLog {
     }
   }
 
-  void failed(String subject, FailureCause cause, String prefix, VarveException why) {
+  void failed(EventSubject subject, FailureCause cause, String prefix, VarveException why) {
     scheduled(UpkeepEvent.failed(subject, cause, prefix + why.reason(), why.cure()));
   }
 

@@ -15,6 +15,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.Varve;
 import io.varve.engine.file.HangGuard;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
@@ -110,7 +111,7 @@ final class UpkeepTask {
       }
       surviveHang(this::runSchedules);
       attempt("VMs", this::reportSuspendedVms);
-      log.attempt("hooks", this::reportUnmatchedHooks);
+      log.attempt(EventSubject.of("hooks"), this::reportUnmatchedHooks);
       if (!dryRun) {
         runLongWork(work);
         attempt(
@@ -129,7 +130,7 @@ final class UpkeepTask {
       }
       if (!dryRun && pool == null) {
         attempt("space", () -> SpaceHistory.sample(context));
-        log.attempt("cluster", () -> TakeoverReadiness.refreshIfDue(context));
+        log.attempt(EventSubject.of("cluster"), () -> TakeoverReadiness.refreshIfDue(context));
       }
       List<JobView> run =
           work.jobs().stream()
@@ -177,7 +178,7 @@ final class UpkeepTask {
               context,
               List.of(
                   new Failure(
-                      "run %.8s".formatted(run.id()),
+                      EventSubject.of("run %.8s".formatted(run.id())),
                       "the extra backup was interrupted: " + RunText.result(run.vms()),
                       "Repeat it: varve backup now",
                       null,
@@ -212,7 +213,7 @@ final class UpkeepTask {
 
   private void attempt(String subject, WorkQueue.Step step) throws IOException {
     log.attempt(
-        subject,
+        EventSubject.of(subject),
         () ->
             surviveHang(() -> {
               step.run();
@@ -225,7 +226,7 @@ final class UpkeepTask {
     Internals.of(varve).renewHostView();
     log.runningSchedules();
     if (!dryRun) {
-      log.attempt("VMs", new DriftUpkeep(context, pool, log)::run);
+      log.attempt(EventSubject.of("VMs"), new DriftUpkeep(context, pool, log)::run);
     }
     List<UpkeepEvent> events = new ArrayList<>();
     pulls =
@@ -256,7 +257,7 @@ final class UpkeepTask {
       String cure = Objects.requireNonNullElse(each.cure(), "");
       log.report(
           UpkeepEvent.failed(
-              "settings",
+              EventSubject.of("settings"),
               FailureCause.of(FailureCause.Step.CLUSTER, each.code()),
               each.detail(),
               cure));
@@ -268,7 +269,13 @@ final class UpkeepTask {
       String text = vm.describe() + ". " + vm.cure();
       log.report(
           new UpkeepEvent(
-              UpkeepEvent.Kind.NOTE, "VM " + vm.name(), List.of(), text, "", 0, List.of()));
+              UpkeepEvent.Kind.NOTE,
+              EventSubject.vm(vm.name()),
+              List.of(),
+              text,
+              "",
+              0,
+              List.of()));
     }
   }
 
@@ -278,9 +285,16 @@ final class UpkeepTask {
       String cure = "Correct its pattern, or run: varve hook remove " + hook.name();
       log.report(
           hook.required()
-              ? UpkeepEvent.failed("hooks", FailureCause.of(FailureCause.Step.HOOK), text, cure)
+              ? UpkeepEvent.failed(
+                  EventSubject.of("hooks"), FailureCause.of(FailureCause.Step.HOOK), text, cure)
               : new UpkeepEvent(
-                  UpkeepEvent.Kind.NOTE, "hooks", List.of(), text, cure, 0, List.of()));
+                  UpkeepEvent.Kind.NOTE,
+                  EventSubject.of("hooks"),
+                  List.of(),
+                  text,
+                  cure,
+                  0,
+                  List.of()));
     }
   }
 
@@ -290,7 +304,7 @@ final class UpkeepTask {
     for (long ticks = 1; !work.await(tick); ticks++) {
       if (ticks % TICKS_PER_RECHECK == 0) {
         boolean all = ticks % TICKS_PER_ROUND == 0;
-        work.guard(() -> log.attempt("schedules", () -> recheck(work, all)));
+        work.guard(() -> log.attempt(EventSubject.of("schedules"), () -> recheck(work, all)));
       }
       if ((ticks % TICKS_PER_RECHECK == 1 && log.hasNewFailures())
           || ticks % TICKS_PER_ROUND == 0) {

@@ -5,6 +5,7 @@ import io.varve.backup.Repositories;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.JobView;
@@ -106,7 +107,9 @@ final class UpkeepWork implements AutoCloseable {
     this.pool = pool;
     this.log = log;
     this.replication = new FollowedReplication(context, pool, log::replicated);
-    this.queue = new WorkQueue(() -> log.attempt("replication", this::disconnect), this::crashed);
+    this.queue =
+        new WorkQueue(
+            () -> log.attempt(EventSubject.of("replication"), this::disconnect), this::crashed);
   }
 
   private void disconnect() throws IOException {
@@ -136,7 +139,7 @@ final class UpkeepWork implements AutoCloseable {
 
   /// Submits the pulls, transfers and merges that a run of the schedules calls for.
   void submitAfter(List<UpkeepEvent> events, List<VmSchedules.Pull> due) throws IOException {
-    Set<String> taken =
+    Set<EventSubject> taken =
         events.stream()
             .filter(event -> event.kind() == UpkeepEvent.Kind.TAKEN)
             .map(UpkeepEvent::subject)
@@ -145,8 +148,8 @@ final class UpkeepWork implements AutoCloseable {
     if (!taken.isEmpty()) {
       tasks.addAll(
           transfers(group ->
-              group.disks().stream().anyMatch(taken::contains)
-                  || (group.vm() != null && taken.contains("VM " + group.vm().name()))));
+              group.disks().stream().map(EventSubject::of).anyMatch(taken::contains)
+                  || (group.vm() != null && taken.contains(EventSubject.vm(group.vm().name())))));
     }
     if (!tasks.isEmpty() || events.stream().anyMatch(event -> !event.jobs().isEmpty())) {
       tasks.addAll(jobTasks());
@@ -199,7 +202,7 @@ final class UpkeepWork implements AutoCloseable {
     } else if (!queue.isCancelled()) {
       log.notifyLater(
           new Failure(
-              "upkeep",
+              EventSubject.of("upkeep"),
               FailureCause.of(FailureCause.Step.OTHER, Problems.of(failure).code()),
               Objects.toString(failure.getMessage(), failure.toString()),
               ""));
@@ -238,7 +241,7 @@ final class UpkeepWork implements AutoCloseable {
           && !(pull.direct() && caring.get() > 0)
           && !queue.has(task -> task.covers(lane, pull.disks()))
           && pulling.add(pull.vm())) {
-        context.run().expect("VM " + pull.vm());
+        context.run().expect(EventSubject.vm(pull.vm()));
         tasks.add(
             new Task(
                 lane,
@@ -256,10 +259,10 @@ final class UpkeepWork implements AutoCloseable {
   private void pull(VmSchedules.Pull pull) throws IOException {
     String vm = pull.vm();
     List<UpkeepEvent> events = new ArrayList<>();
-    try (RunLog.Work _ = context.run().work("VM " + vm)) {
+    try (RunLog.Work _ = context.run().work(EventSubject.vm(vm))) {
       Consumer<UpkeepEvent> listener = log::scheduled;
       log.attempt(
-          "VM " + vm,
+          EventSubject.vm(vm),
           () ->
               Internals.of(varve)
                   .vmSchedules()
@@ -289,7 +292,7 @@ final class UpkeepWork implements AutoCloseable {
     List<Task> tasks = new ArrayList<>();
     synchronized (planning) {
       log.attempt(
-          "replication",
+          EventSubject.of("replication"),
           () ->
               replication.plan().stream()
                   .filter(each -> wanted.test(each.group()) && !awaitsPull(each.group()))
@@ -319,7 +322,7 @@ final class UpkeepWork implements AutoCloseable {
         subjects,
         group.originals(),
         WorkQueue.SLOW,
-        () -> log.attempt("replication", () -> replication.send(transfer)));
+        () -> log.attempt(EventSubject.of("replication"), () -> replication.send(transfer)));
   }
 
   private Task maintenance(String step, String subject, int patience, WorkQueue.Step work) {
@@ -329,7 +332,7 @@ final class UpkeepWork implements AutoCloseable {
         List.of(subject),
         List.of(),
         patience,
-        () -> log.attempt(subject, work));
+        () -> log.attempt(EventSubject.of(subject), work));
   }
 
   /// The step fails if one of these pools begins to hang.
@@ -377,7 +380,7 @@ final class UpkeepWork implements AutoCloseable {
         List.of(to.toString()),
         List.of(),
         WorkQueue.SLOW,
-        () -> log.attempt(to.toString(), care));
+        () -> log.attempt(EventSubject.of(to.toString()), care));
   }
 
   /// Runs in the caller's worker, which has the lane.
@@ -403,7 +406,7 @@ final class UpkeepWork implements AutoCloseable {
     } catch (VarveException e) {
       String to = Destination.repository(repository).toString();
       log.failed(
-          to,
+          EventSubject.of(to),
           FailureCause.of(FailureCause.Step.OBJECT_LOCK, e.code()).at(to),
           "Object Lock was not extended: ",
           e);
@@ -434,7 +437,10 @@ final class UpkeepWork implements AutoCloseable {
                 name,
                 (what, e) ->
                     log.failed(
-                        name, FailureCause.of(FailureCause.Step.JOB, e.code()), what + ": ", e));
+                        EventSubject.of(name),
+                        FailureCause.of(FailureCause.Step.JOB, e.code()),
+                        what + ": ",
+                        e));
     long deleted = run.stream().mapToLong(JobView::deletedBytes).sum();
     // Each measurement scans all processes of the host.
     HeldOpen after = run.isEmpty() && before.bytes() == 0 ? before : varve.space().heldOpen(name);
@@ -449,7 +455,7 @@ final class UpkeepWork implements AutoCloseable {
     for (String each : BackgroundChecksums.pools(varve)) {
       if (pool == null || pool.equals(each)) {
         log.attempt(
-            each,
+            EventSubject.of(each),
             supervised(
                 each::equals, () -> BackgroundChecksums.upkeep(context, each, log::scheduled)));
       }

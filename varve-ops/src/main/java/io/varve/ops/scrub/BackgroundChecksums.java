@@ -6,6 +6,7 @@ import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
@@ -68,13 +69,14 @@ public final class BackgroundChecksums {
         .forEach(each -> notes.add("repaired %s: %s".formatted(each.file(), each.summary())));
     notes.forEach(text ->
         events.accept(
-            new UpkeepEvent(UpkeepEvent.Kind.NOTE, pool, List.of(), text, "", 0, List.of())
+            new UpkeepEvent(
+                    UpkeepEvent.Kind.NOTE, EventSubject.of(pool), List.of(), text, "", 0, List.of())
                 .withPools(List.of(pool))));
     outcome.failures().forEach(failure -> events.accept(event(failure)));
   }
 
   private static UpkeepEvent event(Failure ofPool) {
     return UpkeepEvent.failed(ofPool.subject(), ofPool.cause(), ofPool.message(), ofPool.cure())
-        .withPools(List.of(ofPool.subject()));
+        .withPools(List.of(ofPool.subject().name()));
   }
 }

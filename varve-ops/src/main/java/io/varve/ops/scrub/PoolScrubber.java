@@ -8,6 +8,7 @@ import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.Destination;
@@ -81,7 +82,7 @@ final class PoolScrubber {
   static Failure failure(String pool, Damage damage) {
     String file = damage.file().toString();
     return new Failure(
-        pool,
+        EventSubject.of(pool),
         damage.describe(file),
         damage.fix(pool),
         null,
@@ -91,7 +92,7 @@ final class PoolScrubber {
 
   /// For a file that could not be read or repaired.
   static Failure failure(String pool, String text) {
-    return new Failure(pool, FailureCause.of(FailureCause.Step.SCRUB), text, "");
+    return new Failure(EventSubject.of(pool), FailureCause.of(FailureCause.Step.SCRUB), text, "");
   }
 
   /// A named pool may have replicas of this one, or its originals.

@@ -16,6 +16,7 @@ import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
@@ -100,7 +101,7 @@ public final class ScrubHandlers {
         results.add(new PoolScrub(pool, 0, 0, 0, List.of(e.reason()), List.of(), List.of()));
         failures.add(
             new Failure(
-                pool,
+                EventSubject.of(pool),
                 FailureCause.of(FailureCause.Step.SCRUB, e.code()),
                 "not scrubbed: " + e.reason(),
                 e.cure()));

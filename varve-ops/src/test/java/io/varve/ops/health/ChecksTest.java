@@ -28,6 +28,7 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.HistoryPolicy;
@@ -180,7 +181,10 @@ class ChecksTest {
     UpkeepFailure.write(
         context,
         List.of(
-            new UpkeepFailure(null, new Failure(subject, cause, message, "Free space."), false)));
+            new UpkeepFailure(
+                null,
+                new Failure(EventSubject.parse(subject), cause, message, "Free space."),
+                false)));
   }
 
   private void createDisk() {
@@ -408,7 +412,11 @@ class ChecksTest {
     gaps.add("jobs", "p", "stale", "stale handle", "");
     gaps.add("holds", "p", "stale", "stale handle", "");
     assertFinds("NOT_CHECKED checks, NOT_CHECKED p");
-    assertThat(run().mayPersist(new Failure("q", FailureCause.UNKNOWN, "earlier", ""), _ -> true))
+    assertThat(
+            run()
+                .mayPersist(
+                    new Failure(EventSubject.parse("q"), FailureCause.UNKNOWN, "earlier", ""),
+                    _ -> true))
         .isTrue();
   }
 
@@ -454,8 +462,14 @@ class ChecksTest {
 
   @Test
   void anUpkeepOfOnePoolClearsOnlyItsOwnFailures() {
-    Checks.afterUpkeep(context, "p", List.of(new Failure("p", FailureCause.UNKNOWN, "first", "")));
-    Checks.afterUpkeep(context, "q", List.of(new Failure("q", FailureCause.UNKNOWN, "second", "")));
+    Checks.afterUpkeep(
+        context,
+        "p",
+        List.of(new Failure(EventSubject.parse("p"), FailureCause.UNKNOWN, "first", "")));
+    Checks.afterUpkeep(
+        context,
+        "q",
+        List.of(new Failure(EventSubject.parse("q"), FailureCause.UNKNOWN, "second", "")));
     assertThat(text(Checks.afterUpkeep(context, "q", List.of()).items()))
         .isEqualTo("UPKEEP_FAILED p");
     assertThat(text(Checks.run(context).items())).isEqualTo("UPKEEP_FAILED p");
@@ -509,11 +523,19 @@ class ChecksTest {
     assertThat(found.explains(SHOP, FailureCause.of(Step.SNAPSHOT, ProblemCode.POOL_GONE)))
         .isFalse();
     Failure earlier =
-        new Failure("p/a", "", "", FindingCode.REPLICA_BEHIND, List.of("vm:shop"), null);
+        new Failure(
+            EventSubject.parse("p/a"),
+            "",
+            "",
+            FindingCode.REPLICA_BEHIND,
+            List.of("vm:shop"),
+            null);
     assertThat(found.mayPersist(earlier, _ -> true)).isFalse();
     assertThat(
             found.mayPersist(
-                new Failure("q", "", "", FindingCode.SCRUB_OVERDUE, List.of(), null), _ -> true))
+                new Failure(
+                    EventSubject.parse("q"), "", "", FindingCode.SCRUB_OVERDUE, List.of(), null),
+                _ -> true))
         .isTrue();
 
     cause.urgentIf(true);

@@ -20,6 +20,7 @@ import io.varve.api.schedule.UpkeepEvent;
 import io.varve.api.schedule.UpkeepEventKind;
 import io.varve.api.system.SystemRequest;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
@@ -281,7 +282,8 @@ class HooksTest {
     List<VmDirectory.Listing> vms =
         List.of(new VmDirectory.Listing("web", List.of("main/a"), List.of()));
     assertThat(List.of("VM web", "vm:web", "main/a", "main/a@s", "main/web", "VM db"))
-        .filteredOn(subject -> HookPattern.parse("vm:web").matchesFailure(subject, vms))
+        .filteredOn(
+            subject -> HookPattern.parse("vm:web").matchesFailure(EventSubject.parse(subject), vms))
         .containsExactly("VM web", "vm:web", "main/a", "main/a@s");
   }
 

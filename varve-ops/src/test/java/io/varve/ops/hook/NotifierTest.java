@@ -8,6 +8,7 @@ import io.varve.api.hook.HookEvent;
 import io.varve.api.hook.HookOperations;
 import io.varve.api.hook.SetHook;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.ops.OpsBed;
 import java.io.IOException;
@@ -44,9 +45,9 @@ class NotifierTest {
 
       for (Failure failure :
           List.of(
-              new Failure("p/a", full.at("usb1"), "usb1 is full", ""),
-              new Failure("p/a", full.at("usb1"), "cannot write chunk ab", ""),
-              new Failure("p/a", full.at("usb2"), "usb2 is full", ""))) {
+              new Failure(EventSubject.parse("p/a"), full.at("usb1"), "usb1 is full", ""),
+              new Failure(EventSubject.parse("p/a"), full.at("usb1"), "cannot write chunk ab", ""),
+              new Failure(EventSubject.parse("p/a"), full.at("usb2"), "usb2 is full", ""))) {
         assertThat(Notifier.send(bed.context(Observer.NONE), List.of(failure))).isEmpty();
       }
     }

@@ -16,6 +16,7 @@ import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.UpkeepEvent;
@@ -229,10 +230,11 @@ public final class VerificationsImpl implements Verifications {
         outdated);
   }
 
-  private void deleteAbandoned(@Nullable String pool, BiConsumer<String, VarveException> failures)
-      throws IOException {
-    restored.deleteAbandoned(pool, (vm, e) -> failures.accept("VM " + vm, e));
-    networks.deleteAbandoned(pool, (name, e) -> failures.accept("network " + name, e));
+  private void deleteAbandoned(
+      @Nullable String pool, BiConsumer<EventSubject, VarveException> failures) throws IOException {
+    restored.deleteAbandoned(pool, (vm, e) -> failures.accept(EventSubject.vm(vm), e));
+    networks.deleteAbandoned(
+        pool, (name, e) -> failures.accept(EventSubject.of("network " + name), e));
   }
 
   @Override
@@ -404,7 +406,7 @@ public final class VerificationsImpl implements Verifications {
       text = "not verified: " + Problems.of(e).reason();
       cure = Problems.of(e).cure();
     }
-    String subject = "VM " + spec.subject();
+    EventSubject subject = EventSubject.vm(spec.subject());
     events.accept(
         passed
             ? new UpkeepEvent(UpkeepEvent.Kind.NOTE, subject, List.of(), text, "", 0, List.of())

@@ -5,6 +5,7 @@ import io.varve.engine.internal.store.lifecycle.ClockJumps;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import java.io.IOException;
 import java.time.Instant;
@@ -63,7 +64,7 @@ record FormerMirrors(
       if (!dryRun && services.mirrors().deleteIfEmpty(vm, mirror) && !direct) {
         events.add(
             Kind.NOTE,
-            mirror.address(),
+            EventSubject.of(mirror.address()),
             List.of(),
             "deleted: no snapshot of VM '%s' has this disk any more".formatted(vm));
       }

@@ -17,6 +17,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
@@ -48,8 +49,9 @@ final class ScheduleAssignments {
   /// Something that keeps a schedule from running.
   ///
   /// @param pools the names of the pools that it affects; empty if that is not known
-  record Problem(String subject, FailureCause cause, String text, String cure, Set<String> pools) {
-    Problem(String subject, String code, String text, String cure, Set<String> pools) {
+  record Problem(
+      EventSubject subject, FailureCause cause, String text, String cure, Set<String> pools) {
+    Problem(EventSubject subject, String code, String text, String cure, Set<String> pools) {
       this(subject, FailureCause.of(FailureCause.Step.SCHEDULE, code), text, cure, pools);
     }
   }
@@ -141,13 +143,15 @@ final class ScheduleAssignments {
 
   /// The problems that belong to none of the [#schedules].
   List<VmSchedules.Unreadable> unreadable() {
-    Set<String> listed = new HashSet<>();
-    schedules.forEach(each -> listed.add(each.subject().toString()));
+    Set<EventSubject> listed = new HashSet<>();
+    schedules.forEach(each -> listed.add(EventSubject.of(each.subject())));
     return problems.stream()
         .filter(each -> !listed.contains(each.subject()))
         .map(each ->
             new VmSchedules.Unreadable(
-                each.subject(), each.cause().problem(), each.subject() + ": " + each.text()))
+                each.subject().toString(),
+                each.cause().problem(),
+                each.subject() + ": " + each.text()))
         .toList();
   }
 
@@ -188,7 +192,7 @@ final class ScheduleAssignments {
       poolDirs.add(poolDir);
       readable.add(pool);
     } catch (IOException | VarveException e) {
-      failed(pool, e, Set.of(pool));
+      failed(EventSubject.of(pool), e, Set.of(pool));
     }
   }
 
@@ -197,12 +201,12 @@ final class ScheduleAssignments {
       catalog
           .schedules((vm, e) -> {
             vmsReadable = false;
-            failed("VM " + vm, e, Set.of());
+            failed(EventSubject.vm(vm), e, Set.of());
           })
           .forEach((vm, rule) -> add(rule, new ScheduleSubject(Kind.VM, vm), Set.of()));
     } catch (IOException | VarveException e) {
       vmsReadable = false;
-      failed("VM schedules", e, Set.of());
+      failed(EventSubject.of("VM schedules"), e, Set.of());
     }
   }
 
@@ -220,7 +224,7 @@ final class ScheduleAssignments {
       bySubject.put(subject, null);
       problems.add(
           new Problem(
-              subject.toString(),
+              EventSubject.of(subject),
               "unreadable",
               "its schedule cannot be read: " + e.getMessage(),
               "Set it again: varve schedule set %s --keep 24h,7d,4w".formatted(subject.argument()),
@@ -233,7 +237,7 @@ final class ScheduleAssignments {
     try {
       vms.get().forEach(vm -> views.add(located(vm)));
     } catch (VarveException e) {
-      failed("VMs", e, Set.of());
+      failed(EventSubject.of("VMs"), e, Set.of());
     }
     // Of two VMs that share a disk, the one with a schedule gets it.
     views.sort(Comparator.comparing(vm -> !mayHaveSchedule(vm.name())));
@@ -281,7 +285,7 @@ final class ScheduleAssignments {
     if (own != null && !own.keep().isNone() && !missing.isEmpty()) {
       problems.add(
           new Problem(
-              "VM " + vm.name(),
+              EventSubject.vm(vm.name()),
               "pool-gone",
               "no snapshot: the pool of %s is not available".formatted(String.join(", ", missing)),
               "Check the pool: varve doctor " + poolOf(missing.getFirst()),
@@ -350,7 +354,7 @@ final class ScheduleAssignments {
   private void beyondRights(ScheduleSubject subject, String effect, String disk) {
     Problem problem =
         new Problem(
-            subject.toString(),
+            EventSubject.of(subject),
             "forbidden",
             effect + " outside the pools of the token that set this schedule",
             "Set it again with access to all of its pools: varve schedule set "
@@ -382,7 +386,7 @@ final class ScheduleAssignments {
                 : vm.cure() + " ";
     problems.add(
         new Problem(
-            "VM " + name,
+            EventSubject.vm(name),
             "no-disks",
             "no snapshot: " + why,
             cure + "To end its schedule: varve schedule remove vm:" + name,
@@ -395,7 +399,7 @@ final class ScheduleAssignments {
         .anyMatch(each -> each.name().equals(vm));
   }
 
-  private void failed(String subject, Exception e, Set<String> pools) {
+  private void failed(EventSubject subject, Exception e, Set<String> pools) {
     VarveException why = Problems.of(e);
     problems.add(
         new Problem(

@@ -3,6 +3,7 @@ package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
@@ -31,8 +32,10 @@ record ScheduleTarget(
     return disks.stream().allMatch(disk -> disk.poolDir().virtual());
   }
 
-  String label() {
-    return vm != null && isVm() ? "VM " + vm.name() : disks.getFirst().address();
+  EventSubject subject() {
+    return vm != null && isVm()
+        ? EventSubject.vm(vm.name())
+        : EventSubject.of(disks.getFirst().address());
   }
 
   /// The addresses of a VM's disks that are in pools.

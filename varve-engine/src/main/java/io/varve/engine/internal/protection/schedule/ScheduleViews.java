@@ -7,6 +7,7 @@ import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -60,7 +61,7 @@ record ScheduleViews(Context context, EngineServices services) {
         schedule.keep().isNone()
             ? null
             : units.problems().stream()
-                .filter(each -> each.subject().equals(schedule.subject().toString()))
+                .filter(each -> each.subject().equals(EventSubject.of(schedule.subject())))
                 .map(ScheduleAssignments.Problem::text)
                 .findFirst()
                 .orElse(state);

@@ -22,6 +22,7 @@ import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -116,9 +117,9 @@ final class ScheduledSnapshots {
           vm == null ? null : vm.name(), disks.stream().map(ResolvedDisk::address).toList(), name);
     }
 
-    String label() {
+    EventSubject subject() {
       VmView vm = vm();
-      return vm == null ? disks.getFirst().address() : "VM " + vm.name();
+      return vm == null ? EventSubject.of(disks.getFirst().address()) : EventSubject.vm(vm.name());
     }
   }
 
@@ -136,16 +137,16 @@ final class ScheduledSnapshots {
     for (Batch batch : batches) {
       events.attempt(
           batch.units,
-          batch.label(),
+          batch.subject(),
           "no snapshot",
           () -> {
             if (isUnchanged(batch)) {
               events.add(
-                  Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
+                  Kind.UNCHANGED, batch.subject(), List.of(), "unchanged since its last snapshot");
               unchanged.addAll(batch.disks);
             } else {
               events.withHooks(
-                  batch.label(), batch.target(), () -> take(batch, remark(batch, now)));
+                  batch.subject(), batch.target(), () -> take(batch, remark(batch, now)));
             }
             reportIncomplete(batch);
           });
@@ -166,11 +167,11 @@ final class ScheduledSnapshots {
     Batch batch = new Batch(units, before, freeName(before, now));
     events.attempt(
         units,
-        batch.label(),
+        batch.subject(),
         "no backup",
         () ->
             events.withHooks(
-                batch.label(),
+                batch.subject(),
                 batch.target(),
                 () -> {
                   String name = backups.take(vm, batch.name);
@@ -181,7 +182,7 @@ final class ScheduledSnapshots {
                               .mirrors(Problems.guard(() -> new VmCatalog(context).require(vm)))
                               .values()),
                       now);
-                  events.add(Kind.TAKEN, batch.label(), List.of(name), "backed up @" + name);
+                  events.add(Kind.TAKEN, batch.subject(), List.of(name), "backed up @" + name);
                 }));
   }
 
@@ -219,12 +220,12 @@ final class ScheduledSnapshots {
         };
     for (Batch batch : members.values()) {
       Runnable inner = snapshot;
-      snapshot = () -> events.withHooks(batch.label(), batch.target(), inner);
+      snapshot = () -> events.withHooks(batch.subject(), batch.target(), inner);
     }
     Runnable withHooks = snapshot;
     events.attempt(
         due.stream().flatMap(batch -> batch.units.stream()).toList(),
-        due.getFirst().label(),
+        due.getFirst().subject(),
         "no snapshot at one instant of " + String.join(", ", members.keySet()),
         () -> {
           if (!due.stream().allMatch(this::isUnchanged)) {
@@ -278,13 +279,13 @@ final class ScheduledSnapshots {
       Batch batch = Objects.requireNonNull(members.get(member.vm()));
       if (quiesce && member.reached() == Consistency.CRASH) {
         events.failed(
-            batch.label(),
+            batch.subject(),
             "not-quiesced",
             "@%s is only crash-consistent: %s".formatted(name, why),
             "Check the guest agents of " + String.join(", ", members.keySet()));
       }
       reportNotes(batch, member);
-      events.add(Kind.TAKEN, batch.label(), List.of(name), "took @" + name);
+      events.add(Kind.TAKEN, batch.subject(), List.of(name), "took @" + name);
       reportIncomplete(batch);
     }
   }
@@ -297,7 +298,7 @@ final class ScheduledSnapshots {
           .edits()
           .incomplete(vm.name(), batch.disks.getFirst())
           .ifPresent(
-              why -> events.failed(batch.label(), "incomplete-state", why.reason(), why.cure()));
+              why -> events.failed(batch.subject(), "incomplete-state", why.reason(), why.cure()));
     }
   }
 
@@ -374,14 +375,14 @@ final class ScheduledSnapshots {
           && vm.status() == VmStatus.RUNNING
           && (batch.disks.size() > 1 || wantsQuiesce(batch))) {
         events.failed(
-            batch.label(),
+            batch.subject(),
             "not-atomic",
             "@%s is neither atomic nor quiesced: on external storage that needs all disks of the VM"
                 .formatted(batch.name),
             "Give all its disks the same schedule: varve schedule list");
       }
     }
-    events.add(Kind.TAKEN, batch.label(), List.of(batch.name), "took @" + batch.name);
+    events.add(Kind.TAKEN, batch.subject(), List.of(batch.name), "took @" + batch.name);
   }
 
   private static boolean wantsQuiesce(Batch batch) {
@@ -412,7 +413,7 @@ final class ScheduledSnapshots {
                   remark);
       if (quiesce && outcome.reached() == Consistency.CRASH) {
         events.failed(
-            batch.label(),
+            batch.subject(),
             "not-quiesced",
             "@%s is only crash-consistent, the guest's file systems were not frozen when it was taken"
                 .formatted(batch.name),
@@ -432,7 +433,7 @@ final class ScheduledSnapshots {
               .vmSnapshotter()
               .take(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded, remark);
       events.failed(
-          batch.label(),
+          batch.subject(),
           "not-quiesced",
           "@%s is only crash-consistent, the guest was not quiesced: %s"
               .formatted(batch.name, e.reason()),
@@ -445,13 +446,13 @@ final class ScheduledSnapshots {
     if (!outcome.left().isEmpty()) {
       events.add(
           Kind.NOTE,
-          batch.label(),
+          batch.subject(),
           List.of(batch.name),
           "not in a pool and not included: " + String.join(", ", outcome.left()));
     }
     outcome
         .troubles()
-        .forEach(trouble -> events.add(Kind.NOTE, batch.label(), List.of(batch.name), trouble));
+        .forEach(trouble -> events.add(Kind.NOTE, batch.subject(), List.of(batch.name), trouble));
   }
 
   /// Recovers interrupted snapshots that carry a remark, because they decide what is due.
@@ -463,7 +464,7 @@ final class ScheduledSnapshots {
       if (disk != null) {
         DiskAddress address = ScheduleTarget.address(new ResolvedDisk(poolDir, disk));
         events.attempt(
-            address.toString(),
+            EventSubject.of(address.toString()),
             "an interrupted snapshot was not recovered",
             () -> services.disks().finish(address));
       }

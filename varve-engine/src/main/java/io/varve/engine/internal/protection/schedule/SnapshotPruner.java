@@ -14,6 +14,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmLayerCount;
@@ -106,7 +107,7 @@ final class SnapshotPruner {
     }
     postponed.removeAll(kept);
     postpone(
-        unit.label(),
+        unit.subject(),
         List.copyOf(postponed),
         "for another "
             + Count.of(Math.ceilDiv(wait.toSeconds(), Duration.ofHours(1).toSeconds()), "hour"));
@@ -174,7 +175,7 @@ final class SnapshotPruner {
         .min();
   }
 
-  private void postpone(String subject, List<String> names, String howLong) {
+  private void postpone(EventSubject subject, List<String> names, String howLong) {
     if (!names.isEmpty()) {
       events.add(
           Kind.NOTE,
@@ -193,7 +194,7 @@ final class SnapshotPruner {
           .allMatch(
               of -> of.stream().anyMatch(each -> each.compute() && each.name().equals(name)))) {
         delete(
-            "VM " + vm,
+            EventSubject.vm(vm),
             List.of(name),
             kind,
             why,
@@ -214,7 +215,7 @@ final class SnapshotPruner {
         disks.add(row.disk());
       } else if (expires == null && row.expires() != null) {
         events.failed(
-            poolDir.row().name(),
+            EventSubject.of(poolDir.row().name()),
             "invalid-expiry",
             "snapshot %s has an invalid expiry time: %s"
                 .formatted(row.snapshot(), StoredValues.printable(row.expires())),
@@ -232,7 +233,7 @@ final class SnapshotPruner {
       // An image is opened only if it has an expired snapshot.
       if (poolDir.virtual() || disks.contains(disk.id())) {
         events.attempt(
-            found.address(),
+            EventSubject.of(found.address()),
             "expired snapshots were not deleted",
             () -> {
               for (RetentionCandidate each : RetentionCandidate.of(context, services, found)) {
@@ -248,7 +249,7 @@ final class SnapshotPruner {
               }
             });
       }
-      postpone(found.address(), postponed, "for up to another day");
+      postpone(EventSubject.of(found.address()), postponed, "for up to another day");
       past.put(found.address(), due);
     }
     if (past.values().stream().allMatch(List::isEmpty)) {
@@ -263,7 +264,7 @@ final class SnapshotPruner {
         continue;
       }
       if (!events.attempt(
-          "VM " + vm.name(),
+          EventSubject.vm(vm.name()),
           "expired snapshots were not deleted",
           () -> spareNeeded(vm, ofVm, catalog))) {
         ofVm.forEach(List::clear);
@@ -308,7 +309,7 @@ final class SnapshotPruner {
         names,
         () ->
             delete(
-                disk.toString(),
+                EventSubject.of(disk.toString()),
                 names,
                 kind,
                 why,
@@ -322,7 +323,7 @@ final class SnapshotPruner {
       return;
     }
     events.attempt(
-        address.toString(),
+        EventSubject.of(address.toString()),
         "old snapshots could not be deleted",
         () -> {
           ResolvedDisk disk = new Resolver(context).disk(address);
@@ -332,7 +333,7 @@ final class SnapshotPruner {
               String text = "keeping %s while the disk is read: %s";
               events.add(
                   Kind.NOTE,
-                  address.toString(),
+                  EventSubject.of(address.toString()),
                   names,
                   text.formatted(Count.of(names.size(), "snapshot"), named(names)));
             } else {
@@ -343,7 +344,7 @@ final class SnapshotPruner {
   }
 
   private void delete(
-      String subject,
+      EventSubject subject,
       List<String> names,
       Kind kind,
       String why,

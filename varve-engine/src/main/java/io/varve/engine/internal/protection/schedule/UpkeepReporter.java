@@ -7,6 +7,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
@@ -40,7 +41,7 @@ final class UpkeepReporter {
   }
 
   /// Takes a snapshot between its hooks.
-  void withHooks(String subject, Schedules.Target target, Runnable snapshot) {
+  void withHooks(EventSubject subject, Schedules.Target target, Runnable snapshot) {
     new HookRunner(
             hooks, text -> failed(subject, FailureCause.of(FailureCause.Step.HOOK), text, ""))
         .around(
@@ -52,25 +53,31 @@ final class UpkeepReporter {
   }
 
   private void report(
-      Kind kind, String subject, List<String> snapshots, String text, long freed, List<UUID> jobs) {
+      Kind kind,
+      EventSubject subject,
+      List<String> snapshots,
+      String text,
+      long freed,
+      List<UUID> jobs) {
     listener.accept(
         new UpkeepEvent(kind, subject, snapshots, text, "", freed, jobs, schedules, pools));
   }
 
-  private void report(Kind kind, String subject, FailureCause cause, String text, String cure) {
+  private void report(
+      Kind kind, EventSubject subject, FailureCause cause, String text, String cure) {
     listener.accept(
         new UpkeepEvent(
             kind, subject, List.of(), text, cure, 0, List.of(), schedules, pools, cause));
   }
 
-  void add(Kind kind, String subject, List<String> snapshots, String text) {
+  void add(Kind kind, EventSubject subject, List<String> snapshots, String text) {
     report(kind, subject, snapshots, text, 0, List.of());
   }
 
   /// @param outcomes of all disks that the snapshots were of
   void deleted(
       Kind kind,
-      String subject,
+      EventSubject subject,
       List<String> snapshots,
       String text,
       Collection<DeleteOutcome> outcomes) {
@@ -87,7 +94,7 @@ final class UpkeepReporter {
   /// Runs a step and reports its failure. Returns true if it succeeded.
   ///
   /// @param consequence what did not happen if it fails
-  boolean attempt(String subject, String consequence, Step step) {
+  boolean attempt(EventSubject subject, String consequence, Step step) {
     try {
       step.run();
       return true;
@@ -105,8 +112,8 @@ final class UpkeepReporter {
     }
   }
 
-  /// Like [#attempt(String, String, Step)], for a step of these units' schedules.
-  boolean attempt(List<ScheduleTarget> units, String subject, String consequence, Step step) {
+  /// Like [#attempt(EventSubject, String, Step)], for a step of these units' schedules.
+  boolean attempt(List<ScheduleTarget> units, EventSubject subject, String consequence, Step step) {
     schedules = units.stream().map(unit -> unit.schedule().subject()).distinct().toList();
     pools =
         units.stream()
@@ -117,13 +124,13 @@ final class UpkeepReporter {
     return attemptWithOrigin(subject, consequence, step);
   }
 
-  /// Like [#attempt(String, String, Step)], for a step in one pool.
+  /// Like [#attempt(EventSubject, String, Step)], for a step in one pool.
   boolean attempt(PoolDirectory poolDir, String consequence, Step step) {
     pools = List.of(poolDir.row().name());
-    return attemptWithOrigin(poolDir.row().name(), consequence, step);
+    return attemptWithOrigin(EventSubject.of(poolDir.row().name()), consequence, step);
   }
 
-  private boolean attemptWithOrigin(String subject, String consequence, Step step) {
+  private boolean attemptWithOrigin(EventSubject subject, String consequence, Step step) {
     try {
       return attempt(subject, consequence, step);
     } finally {
@@ -132,16 +139,16 @@ final class UpkeepReporter {
     }
   }
 
-  void full(String subject, String text, String cure) {
+  void full(EventSubject subject, String text, String cure) {
     report(Kind.FULL, subject, FailureCause.of(FailureCause.Step.POOL_FULL), text, cure);
   }
 
   /// A failure in the current step that no exception reports.
-  void failed(String subject, String code, String text, String cure) {
+  void failed(EventSubject subject, String code, String text, String cure) {
     failed(subject, FailureCause.of(phase, code), text, cure);
   }
 
-  void failed(String subject, FailureCause cause, String text, String cure) {
+  void failed(EventSubject subject, FailureCause cause, String text, String cure) {
     report(Kind.FAILED, subject, cause, text, cure);
   }
 }

@@ -18,8 +18,8 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Waits;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
-import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -86,7 +86,10 @@ final class UpkeepRun {
   List<VmSchedules.Pull> run(@Nullable PoolDirectory only) throws IOException {
 
     if (!dryRun) {
-      events.attempt("VMs", "interrupted operations were not recovered", services.vms()::recover);
+      events.attempt(
+          EventSubject.of("VMs"),
+          "interrupted operations were not recovered",
+          services.vms()::recover);
     }
     ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
     for (ScheduleAssignments.Problem problem : units.problems()) {
@@ -97,7 +100,10 @@ final class UpkeepRun {
       }
     }
     if (!dryRun) {
-      events.attempt("VMs", "a managed save was not repaired", services.vms()::repairManagedSaves);
+      events.attempt(
+          EventSubject.of("VMs"),
+          "a managed save was not repaired",
+          services.vms()::repairManagedSaves);
     }
 
     List<ScheduleTarget> selected =
@@ -113,7 +119,7 @@ final class UpkeepRun {
 
   void runFor(String vm, VmSchedules.DirectBackups backups) throws IOException {
     ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
-    String subject = new ScheduleSubject(ScheduleSubject.Kind.VM, vm).toString();
+    EventSubject subject = EventSubject.vm(vm);
     units.problems().stream()
         .filter(problem -> problem.subject().equals(subject))
         .forEach(
@@ -205,12 +211,15 @@ final class UpkeepRun {
       if (ClusterRow.isShared(context, poolDir)) {
         // The timers of all hosts fire together, and one run serves them all.
         events.add(
-            Kind.NOTE, poolDir.row().name(), List.of(), "left to the upkeep that is running");
+            Kind.NOTE,
+            EventSubject.of(poolDir.row().name()),
+            List.of(),
+            "left to the upkeep that is running");
         leftToOthers.add(poolDir.row().id());
         return;
       }
       events.failed(
-          poolDir.row().name(),
+          EventSubject.of(poolDir.row().name()),
           "busy",
           "upkeep did not run: another upkeep has held the pool for %d seconds"
               .formatted(LOCK_POLL.multipliedBy(LOCK_ATTEMPTS).toSeconds()),
@@ -233,7 +242,7 @@ final class UpkeepRun {
     if (context.read(tx -> dependsOnClock(tx, pool))) {
       // On a full file system this fails, and the deletes below must still run.
       events.attempt(
-          poolDir.row().name(),
+          EventSubject.of(poolDir.row().name()),
           "the time of this run was not recorded",
           () -> context.write(tx -> ClockRow.of(tx, pool).withUpkeep(clock).store(tx, pool)));
     }
@@ -249,7 +258,10 @@ final class UpkeepRun {
       String why = vm == null ? null : EngineCall.unfinished(vm);
       if (vm != null && why != null && vms.find(vm).isPresent() && reported.add(vm)) {
         events.failed(
-            "vm " + vm, "unfinished", why, Objects.requireNonNullElse(EngineCall.cure(vm), ""));
+            EventSubject.vm(vm),
+            "unfinished",
+            why,
+            Objects.requireNonNullElse(EngineCall.cure(vm), ""));
       }
     }
   }
@@ -299,7 +311,7 @@ final class UpkeepRun {
           && unit.disks().stream()
               .noneMatch(disk -> leftToOthers.contains(disk.poolDir().row().id()))) {
         events.failed(
-            unit.label(), "skipped", "skipped: upkeep did not run in one of its pools", "");
+            unit.subject(), "skipped", "skipped: upkeep did not run in one of its pools", "");
       }
     }
     return open;
@@ -322,7 +334,7 @@ final class UpkeepRun {
       } else if (take.isDue(unit, now)) {
         events.add(
             Kind.NOTE,
-            unit.label(),
+            unit.subject(),
             List.of(),
             "left to the home that registered VM '%s'. %s"
                 .formatted(vm.name(), VmCatalog.connectHint(vm.name())));
@@ -339,7 +351,7 @@ final class UpkeepRun {
       VmView vm = unit.vm();
       events.attempt(
           List.of(unit),
-          unit.label(),
+          unit.subject(),
           "skipped",
           () -> {
             if (vm == null
@@ -352,7 +364,7 @@ final class UpkeepRun {
             } else {
               events.add(
                   Kind.NOTE,
-                  unit.label(),
+                  unit.subject(),
                   List.of(),
                   "skipped until VM '%s' runs again: it was stopped by virsh save"
                       .formatted(vm.name()));
@@ -372,7 +384,7 @@ final class UpkeepRun {
     for (ScheduleTarget unit : units) {
       events.attempt(
           List.of(unit),
-          unit.label(),
+          unit.subject(),
           "retention was not applied",
           () -> {
             if (!dryRun) {
@@ -404,7 +416,7 @@ final class UpkeepRun {
     for (ScheduleTarget unit : all) {
       events.attempt(
           List.of(unit),
-          unit.label(),
+          unit.subject(),
           "no snapshot",
           () -> {
             if (take.isDue(unit, now) && hasSpace(unit, used)) {
@@ -416,7 +428,7 @@ final class UpkeepRun {
     for (ScheduleTarget unit : peers(all, due)) {
       events.attempt(
           List.of(unit),
-          unit.label(),
+          unit.subject(),
           "no snapshot",
           () -> {
             if (!take.isDue(unit, now) && hasSpace(unit, used)) {
@@ -427,7 +439,7 @@ final class UpkeepRun {
     if (dryRun) {
       Stream.concat(due.stream(), peers.stream())
           .forEach(
-              unit -> events.add(Kind.TAKEN, unit.label(), List.of(), "would take a snapshot"));
+              unit -> events.add(Kind.TAKEN, unit.subject(), List.of(), "would take a snapshot"));
     } else {
       take.run(due.stream().filter(unit -> !unit.mirrors()).toList(), peers, now);
       all.stream()
@@ -458,7 +470,7 @@ final class UpkeepRun {
     } else if (vm.status() != VmStatus.UNREACHABLE) {
       events.attempt(
           List.of(unit),
-          unit.label(),
+          unit.subject(),
           "its last read was not cleaned up",
           () -> services.mirrors().tidy(vm.name()));
     }
@@ -476,7 +488,7 @@ final class UpkeepRun {
           used.computeIfAbsent(poolDir.row().id(), _ -> FileSystemUsage.percent(poolDir.root()));
       if (unit.schedule().stopAt() < 100 && percent >= unit.schedule().stopAt()) {
         events.full(
-            unit.label(),
+            unit.subject(),
             "no snapshot: pool %s is %d%% full, and its schedule stops at %d%%"
                 .formatted(poolDir.row().name(), percent, unit.schedule().stopAt()),
             "Free some space ('varve snapshot find --by space' lists the largest snapshots), or"
