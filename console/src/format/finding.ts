@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { Schemas } from "../api/client";
 import { LAYER_PATH } from "./message";
+import { repositoryOf } from "./place";
 import { sentence } from "./units";
 
 /** Only the codes that do not read well as words. */
@@ -33,8 +34,8 @@ const BACKUP_TITLES: typeof TITLES = {
   "replication-failed": "Backup failed",
 };
 
-export function findingTitle({ code, subject, message }: Schemas["AttentionItem"]): string {
-  const isBackup = /repo::|\brepository /.test(`${subject} ${message}`);
+export function findingTitle({ code, destination }: Schemas["AttentionItem"]): string {
+  const isBackup = repositoryOf(destination ?? "");
   return (isBackup && BACKUP_TITLES[code]) || (TITLES[code] ?? sentence(code));
 }
 

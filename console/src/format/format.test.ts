@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { expect, test } from "vitest";
+import type { Schemas } from "../api/client";
 import { command, option } from "./command";
+import { findingTitle } from "./finding";
 import { brief, message, printable } from "./message";
 import { interval, retention } from "./policy";
 import { pace, relative, sentence, size } from "./units";
@@ -83,3 +85,10 @@ test.each([
 ])("only the commands of a text have options: %s", (text, expected) =>
   expect(brief(text).join("|")).toBe(expected),
 );
+
+test("the destination of a finding decides whether it is about a backup", () => {
+  const title = (destination: string, message: string) =>
+    findingTitle({ code: "replication-failed", destination, message } as Schemas["AttentionItem"]);
+  expect(title("repo::usb", "it failed")).toBe("Backup failed");
+  expect(title("vault", "the repository of packages is gone")).toBe("Replication failed");
+});

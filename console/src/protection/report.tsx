@@ -3,6 +3,7 @@
 import { Stack } from "@mantine/core";
 import type { Schemas } from "../api/client";
 import { message, plainTerms } from "../format/message";
+import { repositoryOf } from "../format/place";
 import { CommandLine } from "../ui/CommandLine";
 import { Brief, Details } from "../ui/Details";
 import type { Notice } from "../ui/notices";
@@ -21,8 +22,8 @@ const PARTS: Record<Schemas["ProtectionPart"], string> = {
   "boot-test": "Boot test",
 };
 
-const partName = (part: Schemas["ProtectionPart"], text: string) =>
-  part === "replica" && text.includes("repo::") ? "Backup" : PARTS[part];
+const partName = ({ part, destination }: Schemas["ProtectionStep"]) =>
+  repositoryOf(destination ?? "") ? "Backup" : PARTS[part];
 
 export function ProtectionPlan({ report }: { report: Report }) {
   const { steps, notes, authorizedKeys, retention, warnings = [] } = report;
@@ -33,9 +34,9 @@ export function ProtectionPlan({ report }: { report: Report }) {
       <Warnings of={[...notes, ...warnings]} />
       <Note tone="info" title={steps.length > 0 ? "Plan" : "There is nothing to do"}>
         <ol className="steps">
-          {steps.map(({ part, text }) => (
-            <li key={`${part} ${text}`}>
-              {partName(part, text)}: <Brief>{plainTerms(text)}</Brief>
+          {steps.map((step) => (
+            <li key={`${step.part} ${step.text}`}>
+              {partName(step)}: <Brief>{plainTerms(step.text)}</Brief>
             </li>
           ))}
         </ol>
@@ -53,8 +54,8 @@ export function ProtectionPlan({ report }: { report: Report }) {
 /** A report is a failure if one step has failed, although the request has succeeded. */
 export function protectionNotice(report: Report, success: string): Notice {
   const { vm, ok, steps, notes, warnings = [] } = report;
-  const failures = steps.flatMap(({ part, text, problem, cure }) =>
-    problem ? [`${partName(part, text)}: ${problem}. ${message(cure ?? "")}`] : [],
+  const failures = steps.flatMap((step) =>
+    step.problem ? [`${partName(step)}: ${step.problem}. ${message(step.cure ?? "")}`] : [],
   );
   return {
     text: ok ? success : `The protection of ${vm} is incomplete.`,

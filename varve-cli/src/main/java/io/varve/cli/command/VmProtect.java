@@ -8,7 +8,6 @@ import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectVmGroup;
 import io.varve.api.protection.ProtectionOperations;
-import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
 import io.varve.api.protection.ShowPolicy;
@@ -27,7 +26,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -533,12 +531,9 @@ final class VmProtect extends Action {
     return lines;
   }
 
-  /// The API has one part for all destinations. The text of such a step names its destination.
+  /// The API has one part for all destinations.
   private static String label(ProtectionStep step) {
-    return step.part() == ProtectionPart.REPLICA
-            && Stream.of(step.text().split("[\\s']"))
-                .map(CopyKind::at)
-                .anyMatch(CopyKind.BACKUP::equals)
+    return step.destination() != null && CopyKind.at(step.destination()) == CopyKind.BACKUP
         ? CopyKind.BACKUP.noun()
         : Enums.word(step.part()).replace('-', ' ');
   }

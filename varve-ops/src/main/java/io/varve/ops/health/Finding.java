@@ -45,6 +45,8 @@ final class Finding {
   /// Distinguishes it from the other findings with its code and subject.
   FailureCause origin = FailureCause.UNKNOWN;
 
+  private @Nullable String destination;
+
   boolean urgent = true;
   boolean cause;
   boolean consequence;
@@ -95,6 +97,12 @@ final class Finding {
 
   Finding from(FailureCause failure) {
     origin = failure;
+    return failure.step() == Step.REPLICATION ? at(failure.target()) : this;
+  }
+
+  /// See [AttentionItem#destination].
+  Finding at(@Nullable String to) {
+    destination = to;
     return this;
   }
 
@@ -172,7 +180,7 @@ final class Finding {
   Finding copy() {
     Finding copy = new Finding(code, subjectKind, subject, message, fixes.getFirst());
     fixes.stream().skip(1).forEach(copy::or);
-    return copy.from(origin).urgentIf(urgent);
+    return copy.from(origin).at(destination).urgentIf(urgent);
   }
 
   Failure failure() {
@@ -189,6 +197,7 @@ final class Finding {
         urgent,
         code,
         List.copyOf(fixes.subList(1, fixes.size())),
-        List.copyOf(subjects()));
+        List.copyOf(subjects()),
+        destination);
   }
 }

@@ -160,6 +160,7 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
         .or(
             protect(vm, needed(ofVm).toString())
                 .discarding("the other states there", "Apply the shorter retention"))
+        .at(all.getFirst().to().toString())
         .advice()
         .asConsequence();
   }

@@ -172,6 +172,7 @@ final class GroupPolicy {
             ProtectionPart.SCHEDULE,
             "scheduled snapshots at one instant for " + label,
             null,
+            null,
             null));
     return new ProtectionReport(
         report.vm(),

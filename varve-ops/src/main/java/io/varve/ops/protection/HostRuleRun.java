@@ -386,7 +386,7 @@ public final class HostRuleRun {
         false,
         List.of(
             new ProtectionStep(
-                ProtectionPart.DISKS, "apply the rule", problem.detail(), cure.strip())),
+                ProtectionPart.DISKS, "apply the rule", problem.detail(), cure.strip(), null)),
         List.of(),
         List.of(),
         List.of(),

@@ -66,7 +66,7 @@ final class ProtectionEnd {
     }
     // Before the schedule: without one, replication takes a snapshot at every upkeep.
     for (String to : current.to()) {
-      plan.require(ProtectionPart.REPLICA, stopText(to), () -> forget(vm, to, context));
+      plan.replica(to, true, stopText(to), () -> forget(vm, to, context));
     }
     Schedule schedule = current.schedule();
     if (schedule != null) {

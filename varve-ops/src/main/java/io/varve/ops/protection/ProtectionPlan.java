@@ -30,7 +30,12 @@ final class ProtectionPlan {
   }
 
   /// @param essential its failure is that of the request, and no later step runs
-  private record Step(ProtectionPart part, String text, boolean essential, Action action) {}
+  private record Step(
+      ProtectionPart part, @Nullable String to, String text, boolean essential, Action action) {
+    ProtectionStep result(String text, @Nullable String problem, @Nullable String cure) {
+      return new ProtectionStep(part, text, problem, cure, to);
+    }
+  }
 
   private final String vm;
   private final List<Step> steps = new ArrayList<>();
@@ -61,7 +66,7 @@ final class ProtectionPlan {
 
   /// Adds a step that all later ones need.
   void require(ProtectionPart part, String text, Action action) {
-    steps.add(new Step(part, text, true, action));
+    steps.add(new Step(part, null, text, true, action));
   }
 
   /// Makes an action a part of the step that was added last.
@@ -73,12 +78,19 @@ final class ProtectionPlan {
           more.run();
           return result;
         };
-    steps.add(new Step(last.part, last.text, last.essential, both));
+    steps.add(new Step(last.part, last.to, last.text, last.essential, both));
   }
 
   /// Adds a step whose failure is reported in the result.
   void attempt(ProtectionPart part, String text, Action action) {
-    steps.add(new Step(part, text, false, action));
+    steps.add(new Step(part, null, text, false, action));
+  }
+
+  /// Adds a step that starts or ends the replication to a destination.
+  ///
+  /// @param essential as for [#require]; otherwise as for [#attempt]
+  void replica(String to, boolean essential, String text, Action action) {
+    steps.add(new Step(ProtectionPart.REPLICA, to, text, essential, action));
   }
 
   /// True if an earlier step of this part has failed.
@@ -89,7 +101,7 @@ final class ProtectionPlan {
   /// Makes a dry run report that the step which was added last will fail.
   void predictFailure(String reason, String cure) {
     Step last = steps.getLast();
-    predicted.putIfAbsent(steps.size() - 1, new ProtectionStep(last.part, last.text, reason, cure));
+    predicted.putIfAbsent(steps.size() - 1, last.result(last.text, reason, cure));
   }
 
   ProtectionReport run(boolean dryRun) throws IOException {
@@ -100,8 +112,7 @@ final class ProtectionPlan {
       }
       results.add(
           dryRun
-              ? predicted.getOrDefault(
-                  results.size(), new ProtectionStep(step.part, step.text, null, null))
+              ? predicted.getOrDefault(results.size(), step.result(step.text, null, null))
               : run(step));
       if (results.getLast().problem() != null) {
         failed.add(step.part);
@@ -121,13 +132,13 @@ final class ProtectionPlan {
 
   private static ProtectionStep run(Step step) throws IOException {
     try {
-      return new ProtectionStep(step.part, step.action.run(), null, null);
+      return step.result(step.action.run(), null, null);
     } catch (VarveException | ApiException e) {
       if (step.essential || e instanceof CancelledException) {
         throw e;
       }
       Problem problem = Problems.of(e);
-      return new ProtectionStep(step.part, step.text, problem.detail(), problem.cure());
+      return step.result(step.text, problem.detail(), problem.cure());
     }
   }
 

@@ -60,8 +60,9 @@ record ReplicaSteps(
       if (!current.contains(to)) {
         check(Destinations.parse(to));
       }
-      plan.attempt(
-          ProtectionPart.REPLICA,
+      plan.replica(
+          to,
+          false,
           (isAway(Destinations.parse(to))
                       ? "%s to %s in every upkeep once it is back"
                       : "%s to %s now, and in every upkeep")
@@ -98,8 +99,9 @@ record ReplicaSteps(
     }
     for (String to : current) {
       if (!wanted.contains(to)) {
-        plan.attempt(
-            ProtectionPart.REPLICA,
+        plan.replica(
+            to,
+            false,
             ProtectionEnd.stopText(to),
             () -> {
               // Of drives that take turns, only one can be updated now.
@@ -119,8 +121,9 @@ record ReplicaSteps(
   void follow(List<String> destinations) {
     for (String to : destinations) {
       String text = CopyKind.at(to).verb() + " to " + to;
-      plan.attempt(
-          ProtectionPart.REPLICA,
+      plan.replica(
+          to,
+          false,
           text,
           () -> {
             String what = ProtectionRecords.subject(plan.vm());

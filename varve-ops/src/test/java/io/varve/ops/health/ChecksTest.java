@@ -34,6 +34,7 @@ import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -78,6 +79,7 @@ class ChecksTest {
   @TempDir(factory = MemoryFolder.class)
   Path root;
 
+  private final List<PoolView> pools = new ArrayList<>();
   private final List<ScheduleView> schedules = new ArrayList<>();
   private final List<CopyView> replicas = new ArrayList<>();
   private final Map<String, DiskView> disks = new HashMap<>();
@@ -111,7 +113,7 @@ class ChecksTest {
   private Inventory inventory() {
     return new Inventory(
         NOW,
-        List.of(),
+        pools,
         disks,
         List.of(),
         Map.of("shop", new VmDirectory.Listing("shop", DISKS, List.of())),
@@ -447,11 +449,13 @@ class ChecksTest {
     assertFinds("SNAPSHOT_OVERDUE web, UPKEEP_FAILED shop, REPLICA_BEHIND p/a");
     assertThat(run().items().getLast().fix().command())
         .isEqualTo("varve backup create vm:shop safe");
+    assertThat(run().items().getLast().destination()).isEqualTo("repo::safe");
   }
 
   @ParameterizedTest
-  @CsvSource({"VM shop, 1", "VM web, 0", "pool p, 1", "pool q, 0", "hooks, 0"})
+  @CsvSource({"VM shop, 1", "VM web, 0", "p, 1", "q, 0", "p/a, 1", "q/a, 0", "hooks, 0"})
   void aLimitedCallerSeesOnlyItsOwnFailuresWithoutTheirText(String subject, int visible) {
+    pools.add(varve.pools().create(PoolSpec.virtual("p", root.resolve("p"))));
     upkeepFailed(subject, "secret");
     assertThat(run().failures()).extracting(Failure::message).containsExactly("secret");
     context = Contexts.of(host, OpsBed.token(Role.VIEWER, "p"), Observer.NONE);
