@@ -19,7 +19,19 @@ public sealed class ImageException extends IOException
         ReadOnlyImageException {
   private static final long serialVersionUID = 1L;
 
+  /// Distinguishes the failures of one class that have different remedies.
+  public enum Obstacle {
+    MISSING_BACKING_FILE,
+    /// The image refers to another file, and the caller permits none.
+    REFERENCE_REFUSED,
+    EXTERNAL_DATA_FILE,
+    /// The log of a VHDX image must be replayed, and the image is read-only.
+    UNREPLAYED_LOG,
+    OTHER
+  }
+
   private @Nullable String words;
+  private Obstacle obstacle = Obstacle.OTHER;
 
   protected ImageException(String message) {
     super(message);
@@ -33,6 +45,17 @@ public sealed class ImageException extends IOException
   /// error number.
   public final @Nullable String words() {
     return words;
+  }
+
+  public final Obstacle obstacle() {
+    return obstacle;
+  }
+
+  /// Attaches an obstacle to an exception, and returns the exception.
+  public static <E extends ImageException> E because(Obstacle obstacle, E exception) {
+    ImageException base = exception;
+    base.obstacle = obstacle;
+    return exception;
   }
 
   /// Attaches QEMU's message to an exception, and returns the exception.

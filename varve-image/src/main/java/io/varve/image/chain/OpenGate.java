@@ -3,6 +3,8 @@ package io.varve.image.chain;
 
 import io.varve.image.BackingChainException;
 import io.varve.image.BackingReference;
+import io.varve.image.ImageException;
+import io.varve.image.ImageException.Obstacle;
 import java.io.IOException;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -25,8 +27,10 @@ public interface OpenGate {
   ///
   /// @throws BackingChainException if it is refused, with the reason
   default Path admitDataFile(Path layer, String name) throws IOException {
-    throw new BackingChainException(
-        layer + ": it names the data file '" + name + "', but none may be opened here");
+    throw ImageException.because(
+        Obstacle.REFERENCE_REFUSED,
+        new BackingChainException(
+            layer + ": it names the data file '" + name + "', but none may be opened here"));
   }
 
   /// The file to open as the extent `name` of the VMDK at `layer`. By default, the rules for
@@ -74,8 +78,13 @@ public interface OpenGate {
   /// Refuses all backing files, so the image must be self-contained.
   static OpenGate closed() {
     return (layer, base) -> {
-      throw new BackingChainException(
-          layer + ": it names the backing file '" + base.name() + "', but none may be opened here");
+      throw ImageException.because(
+          Obstacle.REFERENCE_REFUSED,
+          new BackingChainException(
+              layer
+                  + ": it names the backing file '"
+                  + base.name()
+                  + "', but none may be opened here"));
     };
   }
 
@@ -154,10 +163,12 @@ public interface OpenGate {
   }
 
   private static BackingChainException missing(Path layer, BackingReference base, Path target) {
-    return new BackingChainException(
-        ("%s: the backing file '%s' is missing, looked at %s; restore it, or name the"
-                    + " right one with")
-                .formatted(layer, base.name(), target)
-            + " a rebase");
+    return ImageException.because(
+        Obstacle.MISSING_BACKING_FILE,
+        new BackingChainException(
+            ("%s: the backing file '%s' is missing, looked at %s; restore it, or name the"
+                        + " right one with")
+                    .formatted(layer, base.name(), target)
+                + " a rebase"));
   }
 }

@@ -3,6 +3,8 @@ package io.varve.image.chain;
 
 import io.varve.image.BackingChainException;
 import io.varve.image.BackingReference;
+import io.varve.image.ImageException;
+import io.varve.image.ImageException.Obstacle;
 import io.varve.image.Layer;
 import io.varve.image.LayerFormat;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -96,10 +98,12 @@ final class Reopener {
   }
 
   static BackingChainException missing(Path path, Path namedBy, IOException cause) {
-    return new BackingChainException(
-        "%s: its backing file %s is missing; restore it, or name the right one with a rebase"
-            .formatted(namedBy, path),
-        cause);
+    return ImageException.because(
+        Obstacle.MISSING_BACKING_FILE,
+        new BackingChainException(
+            "%s: its backing file %s is missing; restore it, or name the right one with a rebase"
+                .formatted(namedBy, path),
+            cause));
   }
 
   /// Fails if this is a different layer. Returns true if the file has been modified.

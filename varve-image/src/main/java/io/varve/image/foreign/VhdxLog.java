@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.foreign;
 
+import io.varve.image.ImageException;
+import io.varve.image.ImageException.Obstacle;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,11 +53,13 @@ final class VhdxLog {
   /// Refuses an image whose log holds changes, and a log that breaks the rules.
   void requireEmpty() throws IOException {
     if (!validEntries().isEmpty()) {
-      throw Refused.unsupported(
-          file,
-          "VHDX image file '"
-              + file.name()
-              + "' opened read-only, but contains a log that needs to be replayed");
+      throw ImageException.because(
+          Obstacle.UNREPLAYED_LOG,
+          Refused.unsupported(
+              file,
+              "VHDX image file '"
+                  + file.name()
+                  + "' opened read-only, but contains a log that needs to be replayed"));
     }
   }
 

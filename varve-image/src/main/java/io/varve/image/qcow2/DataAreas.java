@@ -5,6 +5,7 @@ import io.varve.image.CorruptImageException;
 import io.varve.image.EncryptionException;
 import io.varve.image.EncryptionException.Reason;
 import io.varve.image.ImageException;
+import io.varve.image.ImageException.Obstacle;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.qcow2.crypto.LegacyAes;
 import io.varve.image.qcow2.crypto.Luks;
@@ -39,10 +40,13 @@ final class DataAreas {
     }
     DataFileSource source = options.dataFile();
     if (source == null) {
-      throw new UnsupportedImageException(
-          image.name()
-              + ": header at 72: its guest data lies in an external data file, and none may be"
-              + " opened here; convert to an image of one file with qemu-img convert -O qcow2");
+      throw ImageException.because(
+          Obstacle.EXTERNAL_DATA_FILE,
+          new UnsupportedImageException(
+              image.name()
+                  + ": header at 72: its guest data lies in an external data file, and none may be"
+                  + " opened here; convert to an image of one file with qemu-img convert -O"
+                  + " qcow2"));
     }
     boolean raw = (area.header().autoclear() & FeatureBits.RAW_DATA) != 0;
     return DataArea.external(source.open(area.dataFileName(), options.writable()), raw, cipher);

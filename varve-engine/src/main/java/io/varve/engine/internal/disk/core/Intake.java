@@ -12,6 +12,7 @@ import io.varve.engine.text.Count;
 import io.varve.image.BackingChainException;
 import io.varve.image.EncryptionException;
 import io.varve.image.ImageException;
+import io.varve.image.ImageException.Obstacle;
 import io.varve.image.ImageInUseException;
 import io.varve.image.Layer;
 import io.varve.image.UnsupportedImageException;
@@ -48,8 +49,6 @@ public final class Intake {
   /// Formats whose parent image has the same format and is in the same directory.
   private static final Set<String> PARENTS = Set.of("vmdk", "vpc", "vhdx");
 
-  private static final String DATA_FILE = "external data file";
-
   private Intake() {}
 
   /// Like [#requireFit(Context, Path)], but the image may be in an archive. No tool can repair it
@@ -85,7 +84,7 @@ public final class Intake {
     } catch (EncryptionException e) {
       throw refused(image, e);
     } catch (UnsupportedImageException e) {
-      if (String.valueOf(e.getMessage()).contains(DATA_FILE)) {
+      if (e.obstacle() == Obstacle.EXTERNAL_DATA_FILE) {
         throw refused(image, e);
       }
       throw e;
@@ -136,7 +135,7 @@ public final class Intake {
         switch (why) {
           case ImageInUseException _ -> null;
           case EncryptionException _ -> decrypted(format, image);
-          case UnsupportedImageException _ when reason.contains(DATA_FILE) ->
+          case UnsupportedImageException _ when why.obstacle() == Obstacle.EXTERNAL_DATA_FILE ->
               "Convert it to a standalone image, and import that: " + converted("qcow2", image);
           case BackingChainException _ when !PARENTS.contains(format) ->
               "If you trust it, convert the chain to a standalone image, and import that: "
@@ -144,13 +143,13 @@ public final class Intake {
           case WrongFormatException _ ->
               "Import a copy: varve disk import POOL/NAME %s; it detects the format."
                   .formatted(ShellWord.of(image));
-          case BackingChainException _ when reason.contains("none may be opened here") ->
+          case BackingChainException _ when why.obstacle() == Obstacle.REFERENCE_REFUSED ->
               "If you trust it, add --format %s; the files that it refers to are then read."
                   .formatted(format);
           case BackingChainException _ ->
               "Shut the VM down, copy all of its files into one directory, and import the same file"
                   + " again.";
-          case UnsupportedImageException _ when reason.contains("replayed") ->
+          case UnsupportedImageException _ when why.obstacle() == Obstacle.UNREPLAYED_LOG ->
               "Shut its VM down. Then replay the log, which modifies the file: qemu-img check -r"
                   + " all "
                   + ShellWord.of(image);

@@ -14,6 +14,7 @@ import io.varve.engine.catalog.CatalogException;
 import io.varve.engine.vm.VmException;
 import io.varve.image.BackingChainException;
 import io.varve.image.CorruptImageException;
+import io.varve.image.ImageException.Obstacle;
 import io.varve.image.ImageInUseException;
 import io.varve.image.ReadOnlyImageException;
 import io.varve.image.UnreplayedWritesException;
@@ -143,8 +144,8 @@ public final class Problems {
               "file " + message.replaceFirst(": (open|look up): .*", "") + " is missing",
               lost(message),
               e);
-      case BackingChainException _ ->
-          message.contains("missing")
+      case BackingChainException chain ->
+          chain.obstacle() == Obstacle.MISSING_BACKING_FILE
               ? new DamagedException(
                   ProblemCode.LAYER_MISSING,
                   // The library suggests a rebase, which is wrong for the layers of a pool.

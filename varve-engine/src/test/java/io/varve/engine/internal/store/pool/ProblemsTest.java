@@ -3,12 +3,21 @@ package io.varve.engine.internal.store.pool;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.ProblemCode;
+import io.varve.image.BackingChainException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.FileSystemException;
 import org.junit.jupiter.api.Test;
 
 class ProblemsTest {
+  @Test
+  void theNameOfAFileDoesNotMakeItMissing() {
+    BackingChainException loop = new BackingChainException("/srv/missing/a.qcow2: the chain loops");
+
+    assertThat(Problems.of(loop).code()).isEqualTo(ProblemCode.FOREIGN_FILE);
+  }
+
   @Test
   void aReadOnlyFileSystemIsToldFromAFolderWithoutPermission() {
     assertThat(cureOf("open: the file system is read-only (EROFS)")).contains("read-write");
