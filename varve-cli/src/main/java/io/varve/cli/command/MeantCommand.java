@@ -37,6 +37,9 @@ final class MeantCommand {
   /// The command that a bare group name implies, as in `zfs snapshot tank/a@b`.
   private static final Map<String, String> PLAIN = Map.of("snapshot", "create", "clone", "fast");
 
+  /// The groups that have a command of `varve replica` for ssh keys, and lack its others.
+  private static final Set<String> SHARE_REPLICA = Set.of("varve copy", "varve disk");
+
   private MeantCommand() {}
 
   /// Returns full command names, the most likely first.
@@ -55,6 +58,11 @@ final class MeantCommand {
         .filter(command -> command != null)
         .limit(MOST)
         .forEach(found::add);
+    if (found.isEmpty()
+        && SHARE_REPLICA.contains(at.getCommandSpec().qualifiedName())
+        && new CommandLine(new ReplicaGroup()).getSubcommands().containsKey(word)) {
+      found.add("varve replica " + word);
+    }
     String own = PLAIN.get(word);
     if (found.isEmpty() && own != null && at.getParent() != null) {
       // As in "disk clone".

@@ -123,6 +123,8 @@ class CommandTreeTest {
     "disk lits, 'varve disk list'",
     "disk clone web, varve clone fast",
     "disk shrink web, varve disk resize",
+    "disk send web usb, varve replica send",
+    "copy list, varve replica list",
     "pool df, varve pool list"
   })
   void aWordOfAnotherToolNamesTheCommandThatWasMeant(String typed, String meant) {

@@ -15,7 +15,7 @@ final class AuthorizedKeys {
   private AuthorizedKeys() {}
 
   /// The first lets this host send. The second is for restores, with a key that is kept elsewhere.
-  /// They use the commands' earlier names, which every version on the backup host has.
+  /// They use the spellings that the manual shows for ssh keys.
   ///
   /// They name no `--sender`. A key with one cannot read a replica that was sent without it, or
   /// under another name, and this host does not know how its key is restricted now.
