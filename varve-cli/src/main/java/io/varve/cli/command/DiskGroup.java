@@ -44,7 +44,7 @@ import picocli.CommandLine.Parameters;
       DiskTransfer.Export.class,
       AdoptAction.class,
       ApplyAction.class,
-      CopyGroup.Receive.class,
+      ReplicaGroup.Receive.class,
       DiskGroup.ListAll.class,
       DiskGroup.Show.class,
       PathAction.class,

@@ -58,7 +58,7 @@ import picocli.CommandLine.Parameters;
       VmFlatten.class,
       VmServe.class,
       VmMigrate.class,
-      CopyGroup.ReplicateVm.class,
+      ReplicaGroup.ReplicateVm.class,
       VmVerify.class,
       VmRestore.class,
       VmDelete.class,

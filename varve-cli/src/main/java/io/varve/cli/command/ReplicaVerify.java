@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
       "  varve replica verify main/shop",
       "  varve replica verify main/shop usb --all"
     })
-final class CopyVerify extends Action {
+final class ReplicaVerify extends Action {
   @Parameters(index = "0", paramLabel = "SOURCE", description = "a disk, pool or VM")
   String what = "";
 
