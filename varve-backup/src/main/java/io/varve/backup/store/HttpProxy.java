@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` select. Its text form contains no
-/// secret.
+/// secret. The AWS SDK's own reader ignores a malformed address, and matches no networks.
 ///
 /// @param variable the one that names it
 public record HttpProxy(

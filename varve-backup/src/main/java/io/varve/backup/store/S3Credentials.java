@@ -33,7 +33,8 @@ public record S3Credentials(String keyId, String secret, @Nullable String token)
     return new S3Credentials(id, secret, token.isEmpty() ? null : token);
   }
 
-  /// From a shell's variable assignments, or an AWS credentials file with one profile.
+  /// From a shell's variable assignments, or an AWS credentials file with one profile. The AWS SDK
+  /// reads only the latter.
   public static S3Credentials parse(String text) {
     S3Credentials credentials = of(variables(text));
     if (credentials == null) {

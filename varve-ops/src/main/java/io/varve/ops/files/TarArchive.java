@@ -22,7 +22,8 @@ import java.util.Map;
 /// for ACLs, extended attributes and sparse files. Use an instance once.
 ///
 /// The program `tar` could archive only attributes that the copy has. A user other than root cannot
-/// set owners there, nor the server SELinux labels.
+/// set owners there, nor the server SELinux labels. Commons Compress writes no sparse files, and
+/// encodes pax records as UTF-8, which damages binary attributes.
 final class TarArchive {
   private static final int BLOCK = 512;
   private static final int NAME_FIELD = 100;
