@@ -8,6 +8,7 @@ module io.varve.image {
   requires static transitive org.jspecify;
   requires transitive io.varve.ffi;
   requires com.github.luben.zstd_jni;
+  requires java.xml;
   requires static org.bouncycastle.provider;
 
   exports io.varve.image;
@@ -64,7 +65,9 @@ module io.varve.image {
       io.varve.server,
       io.varve.vm;
   exports io.varve.image.threads to
+      io.varve.backup,
       io.varve.engine,
+      io.varve.img,
       io.varve.server;
   exports io.varve.image.words to
       io.varve.backup,

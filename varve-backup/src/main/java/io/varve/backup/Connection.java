@@ -12,9 +12,13 @@ import io.varve.backup.store.OutageRetry;
 import io.varve.backup.store.PointInTimeStore;
 import io.varve.backup.store.S3Settings;
 import io.varve.backup.store.S3Store;
-import io.varve.backup.store.Throttle;
+import io.varve.image.threads.RateLimiter;
+import io.varve.image.threads.Throttle;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// The store of a repository. Thread-safe.
@@ -22,9 +26,11 @@ import org.jspecify.annotations.Nullable;
 /// @param bucket null for a directory
 /// @param environment its progress shows an outage of the store
 record Connection(ObjectStore store, @Nullable S3Store bucket, Repository.Environment environment) {
+  /// By location and rate, because all connections of a process to a repository share its limit.
+  private static final Map<List<Object>, Throttle> THROTTLES = new ConcurrentHashMap<>();
+
   static Connection to(RepositorySettings settings, Repository.Environment given) {
-    Throttle throttle =
-        settings.rate() == 0 ? Throttle.NONE : RateLimit.of(settings.location(), settings.rate());
+    Throttle throttle = throttle(settings.location(), settings.rate());
     S3Settings s3 = settings.s3();
     if (s3 == null) {
       return new Connection(
@@ -40,6 +46,22 @@ record Connection(ObjectStore store, @Nullable S3Store bucket, Repository.Enviro
         bucket,
         new Repository.Environment(
             given.clock(), given.host(), given.variables(), outages, given.warnings()));
+  }
+
+  private static Throttle throttle(String location, long rate) {
+    if (rate == 0) {
+      return Throttle.NONE;
+    }
+    Throttle shared =
+        THROTTLES.computeIfAbsent(
+            List.of(location, rate), _ -> RateLimiter.throttle(rate, Thread::sleep));
+    // In slices, so that a small upload does not wait for the whole pack of another one.
+    long slice = Math.max(1, rate / 10);
+    return bytes -> {
+      for (long left = bytes; left > 0; left -= slice) {
+        shared.take(Math.min(left, slice));
+      }
+    };
   }
 
   /// @param cache null for none

@@ -12,6 +12,7 @@ import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.NoSpaceException;
 import io.varve.image.storage.internal.Directories;
+import io.varve.image.threads.Throttle;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -282,7 +283,7 @@ public final class DirectoryStore implements ObjectStore {
   @Override
   public void put(String key, ByteBuffer content) {
     if (key.startsWith("data/")) {
-      throttle.acquire(content.remaining());
+      throttle.take(content.remaining());
     }
     run(() -> write(key, content));
   }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
+import io.varve.image.threads.Throttle;
 import java.io.ByteArrayInputStream;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -144,7 +145,7 @@ final class S3Clients {
         @Override
         public int read(byte[] buffer, int offset, int length) throws IOException {
           int read = in.read(buffer, offset, Math.min(length, THROTTLE_STEP));
-          throttle.acquire(Math.max(0, read));
+          throttle.take(Math.max(0, read));
           return read;
         }
       };

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.github.luben.zstd.Zstd;
 import io.varve.backup.store.DirectoryStore;
-import io.varve.backup.store.Throttle;
+import io.varve.image.threads.Throttle;
 import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -4,7 +4,7 @@ package io.varve.backup.restic;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.backup.store.DirectoryStore;
-import io.varve.backup.store.Throttle;
+import io.varve.image.threads.Throttle;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.backup.store.DirectoryStore;
-import io.varve.backup.store.Throttle;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.image.threads.Throttle;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Path;

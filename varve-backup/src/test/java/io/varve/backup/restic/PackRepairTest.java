@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.ObjectStore;
-import io.varve.backup.store.Throttle;
+import io.varve.image.threads.Throttle;
 import io.varve.testkit.MemoryFolder;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

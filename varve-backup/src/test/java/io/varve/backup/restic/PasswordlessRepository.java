@@ -4,7 +4,7 @@ package io.varve.backup.restic;
 import io.varve.backup.Repositories;
 import io.varve.backup.RepositorySettings;
 import io.varve.backup.store.DirectoryStore;
-import io.varve.backup.store.Throttle;
+import io.varve.image.threads.Throttle;
 import java.nio.file.Path;
 
 /// Creates a repository without the cost of a key derivation. Only its master key opens it.

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.backup.store.DirectoryStore;
-import io.varve.backup.store.Throttle;
+import io.varve.image.threads.Throttle;
 import io.varve.testkit.Restic;
 import java.io.IOException;
 import java.nio.file.Path;

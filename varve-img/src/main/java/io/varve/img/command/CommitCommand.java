@@ -5,13 +5,13 @@ import io.varve.image.chain.Chain;
 import io.varve.image.op.internal.CommitOp;
 import io.varve.image.op.internal.StepException;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.threads.RateLimiter;
 import io.varve.img.Console;
 import io.varve.img.ImgException;
 import io.varve.img.QemuImg;
 import io.varve.img.args.GetOpt;
 import io.varve.img.args.LongOption;
 import io.varve.img.args.Sizes;
-import io.varve.img.filter.RateLimit;
 import io.varve.img.open.ChainBuilder;
 import io.varve.img.open.ImageSpec;
 import io.varve.img.open.Images;
@@ -76,11 +76,11 @@ final class CommitCommand implements Command {
         }
       }
     }
-    if (line.rest().size() != 1) {
+    if (line.operands().size() != 1) {
       throw QemuImg.usage(console, "Expecting one image file name");
     }
     CacheModes.require(cache, "Invalid cache option");
-    run(console, images, new ImageSpec(line.rest().getFirst(), format, imageOpts));
+    run(console, images, new ImageSpec(line.operands().getFirst(), format, imageOpts));
     if (!quiet) {
       console.out().print("Image committed.\n");
     }
@@ -141,7 +141,7 @@ final class CommitCommand implements Command {
 
   private void move(Chain chain, int depth, ProgressText text) throws ImgException, IOException {
     try {
-      CommitOp.commit(chain, depth, RateLimit.of(rate), text);
+      CommitOp.commit(chain, depth, RateLimiter.throttle(rate, Thread::sleep), text);
     } catch (StepException e) {
       throw new ImgException("Block job failed: " + StepWords.of(e));
     }

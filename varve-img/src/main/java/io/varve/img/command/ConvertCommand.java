@@ -8,13 +8,13 @@ import io.varve.image.op.internal.ConvertOptions;
 import io.varve.image.op.internal.StepException;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.Storage;
+import io.varve.image.threads.RateLimiter;
 import io.varve.img.Console;
 import io.varve.img.ImgException;
 import io.varve.img.create.CreateOptions;
 import io.varve.img.create.ImageCreator;
 import io.varve.img.create.ImageFormats;
 import io.varve.img.create.OptionHelp;
-import io.varve.img.filter.RateLimit;
 import io.varve.img.open.ImageSpec;
 import io.varve.img.open.Images;
 import io.varve.img.open.OpenHow;
@@ -239,7 +239,7 @@ final class ConvertCommand implements Command {
               .withInOrder(!request.outOfOrder)
               .withOffload(request.offload)
               .withThreads(threads())
-              .withThrottle(RateLimit.of(request.rate));
+              .withThrottle(RateLimiter.throttle(request.rate, Thread::sleep));
       if (overBase) {
         List<io.varve.image.Layer> layers = to.layers();
         options = options.withBaseSize(layers.size() > 1 ? layers.get(1).size() : Long.MAX_VALUE);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.filter;
 
-import io.varve.image.op.internal.Throttle;
+import io.varve.image.threads.RateLimiter;
+import io.varve.image.threads.Throttle;
 import io.varve.img.ImgException;
 import java.util.Map;
 
@@ -56,7 +57,7 @@ public final class ThrottleGroup {
   }
 
   private static Throttle limit(Map<String, Long> limits, String name) {
-    return RateLimit.of(of(limits, name));
+    return RateLimiter.throttle(of(limits, name), Thread::sleep);
   }
 
   void read(long length) {

@@ -8,7 +8,7 @@ import io.varve.api.backup.DeleteBackup;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.backup.store.DirectoryStore;
-import io.varve.backup.store.Throttle;
+import io.varve.image.threads.Throttle;
 import io.varve.testkit.Restic;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -370,8 +370,9 @@ class S3BackupIT {
             return null;
           };
       bed.backUp("shop", null, "1M", false);
+      // Two seconds, less the burst and the last slice.
       assertThat(Duration.ofNanos(uploaded.get() - locked.get()))
-          .isGreaterThan(Duration.ofMillis(1900));
+          .isGreaterThan(Duration.ofMillis(1750));
     }
   }
 

@@ -2,6 +2,7 @@
 package io.varve.server.disk;
 
 import io.varve.engine.serve.DiskSettings;
+import io.varve.image.threads.RateLimiter;
 import java.io.InterruptedIOException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
@@ -11,8 +12,6 @@ import java.util.concurrent.locks.ReentrantLock;
 /// A request is admitted when the earlier ones have been paid for, and is charged afterwards, so
 /// that a request of any size fits. An idle disk earns a burst of a tenth of a second.
 final class IoLimiter {
-  private static final long BURST_NANOS = 100_000_000;
-
   /// The passing of time.
   interface Time {
     Time REAL =
@@ -43,23 +42,23 @@ final class IoLimiter {
   /// Changed under this object's lock.
   private volatile DiskSettings limits = DiskSettings.DEFAULT;
 
-  /// When all admitted requests, and their bytes, are paid for. Guarded by this.
-  private long requestsPaid;
-
-  private long bytesPaid;
+  private final RateLimiter requestRate;
+  private final RateLimiter byteRate;
   private boolean lifted;
 
   IoLimiter(Time time, DiskMeter meter) {
     this.time = time;
     this.meter = meter;
+    this.requestRate = new RateLimiter(time::nanos, RateLimiter.SHORT_BURST);
+    this.byteRate = new RateLimiter(time::nanos, RateLimiter.SHORT_BURST);
   }
 
   /// Also applies to the requests that are waiting.
   synchronized void set(DiskSettings settings) {
     if (!lifted && !settings.equals(limits)) {
       limits = settings;
-      requestsPaid = time.nanos() - BURST_NANOS;
-      bytesPaid = requestsPaid;
+      requestRate.setRate(settings.iops());
+      byteRate.setRate(settings.bytesPerSecond());
       notifyAll();
     }
   }
@@ -80,19 +79,15 @@ final class IoLimiter {
     return isActive() && (queue.isLocked() || debtNanos() > 0);
   }
 
-  private synchronized long debtNanos() {
-    long now = time.nanos();
-    return Math.max(requestsPaid - now, bytesPaid - now);
+  private long debtNanos() {
+    return Math.max(requestRate.delayNanos(), byteRate.delayNanos());
   }
 
   /// Counts a request with this much data.
   void charge(long bytes) {
     if (isActive()) {
-      synchronized (this) {
-        long now = time.nanos();
-        requestsPaid = paidAfter(requestsPaid, now, 1, limits.iops());
-        bytesPaid = paidAfter(bytesPaid, now, bytes, limits.bytesPerSecond());
-      }
+      requestRate.charge(1);
+      byteRate.charge(bytes);
     }
   }
 
@@ -120,10 +115,5 @@ final class IoLimiter {
       time.await(this, debt);
     }
     charge(bytes);
-  }
-
-  private static long paidAfter(long paid, long now, long amount, long perSecond) {
-    long from = now - Math.min(now - paid, BURST_NANOS);
-    return perSecond <= 0 ? from : from + Math.round(amount * 1e9 / perSecond);
   }
 }

@@ -58,6 +58,7 @@ class IoLimiterTest {
         Chain.open(file, LayerFormat.RAW, ChainOptions.readWrite(OpenGate.closed()))) {
       BlockDevice device = new GatedDevice(new ChainDevice(chain, false), meter, limiter);
       limiter.set(new DiskSettings(10, 0));
+      now += SECOND;
       long began = now;
       try (RequestQueue queue = new RequestQueue()) {
         for (int i = 0; i < 3; i++) {
@@ -84,6 +85,7 @@ class IoLimiterTest {
   @Test
   void theStricterLimitDecides() throws IOException {
     limiter.set(new DiskSettings(100, 10 << 20));
+    now += SECOND;
     // The first request is free, and so is a burst of 100 ms.
     assertThat(millisFor(501, 4096)).isEqualTo(4900);
     assertThat(meter.throttledNanos()).isEqualTo(4_900_000_000L);
@@ -103,7 +105,7 @@ class IoLimiterTest {
   void settingTheSameLimitsAgainForgivesNothing() throws IOException {
     limiter.set(new DiskSettings(0, 1 << 20));
     whileWaiting = () -> limiter.set(new DiskSettings(0, 1 << 20));
-    assertThat(millisFor(2, 32 << 20)).isEqualTo(31_900);
+    assertThat(millisFor(2, 32 << 20)).isEqualTo(32_000);
   }
 
   @Test

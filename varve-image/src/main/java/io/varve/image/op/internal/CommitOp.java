@@ -10,6 +10,7 @@ import io.varve.image.chain.LayersBelow;
 import io.varve.image.op.Progress;
 import io.varve.image.op.internal.StepException.Step;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.threads.Throttle;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;

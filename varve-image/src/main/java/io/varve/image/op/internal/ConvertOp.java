@@ -11,6 +11,7 @@ import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.Storage;
+import io.varve.image.threads.Throttle;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;

@@ -2,6 +2,7 @@
 package io.varve.image.op.internal;
 
 import io.varve.image.op.Progress;
+import io.varve.image.threads.Throttle;
 import org.jspecify.annotations.Nullable;
 
 /// How to convert. Immutable: every `with…` method returns another value.

@@ -19,6 +19,7 @@ import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.internal.MemoryStorage;
+import io.varve.image.threads.Throttle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

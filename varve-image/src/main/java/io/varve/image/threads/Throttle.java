@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.image.op.internal;
+package io.varve.image.threads;
 
 /// Limits the rate of an operation. It is called before each write, and may block.
 ///
