@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Walks a command line as `getopt_long` does: options and operands may mix, `--` ends the options,
 /// short options may share a dash, long ones may be shortened as long as they are unmistakable.
-/// Complaints are in the words of `qemu-img`.
+/// Errors are reported as `qemu-img` does, or [as the C library does][#withLibcErrors].
 ///
 /// ```java
 /// GetOpt options = new GetOpt(console, args, "hf:U", LongOption.value("output", OUTPUT));
@@ -20,17 +20,24 @@ import org.jspecify.annotations.Nullable;
 ///     ...
 ///   }
 /// }
-/// List<String> operands = options.rest();
+/// List<String> operands = options.operands();
 /// ```
 public final class GetOpt {
   /// No option is left.
   public static final int END = -1;
+
+  /// The option is invalid, and the error has been printed. Only [#withLibcErrors].
+  public static final int BAD = '?';
 
   private final Console console;
   private final List<String> args;
   private final String shorts;
   private final LongOption[] longs;
   private final List<String> operands = new ArrayList<>();
+
+  /// The prefix of the C library's messages; null for those of `qemu-img`.
+  private @Nullable String program;
+
   private int next;
   private String cluster = "";
   private @Nullable String argument;
@@ -43,9 +50,18 @@ public final class GetOpt {
     this.longs = longs;
   }
 
+  /// Makes [#next()] print the C library's message for an invalid option and return [#BAD], as in
+  /// `qemu-io` and `qemu-nbd`.
+  ///
+  /// @param name the prefix of the messages
+  public GetOpt withLibcErrors(String name) {
+    program = name;
+    return this;
+  }
+
   /// The next option's letter or code, or [#END].
   ///
-  /// @throws ImgException if it is unknown, or lacks its value
+  /// @throws ImgException if it is unknown or lacks its value, unless [#withLibcErrors]
   public int next() throws ImgException {
     argument = null;
     if (!cluster.isEmpty()) {
@@ -56,7 +72,8 @@ public final class GetOpt {
       if (word.equals("--")) {
         break;
       }
-      if (word.startsWith("--")) {
+      // The commands of qemu-io call plain getopt, for which the second dash is a letter.
+      if (word.startsWith("--") && (longs.length > 0 || program == null)) {
         return longOption(word);
       }
       if (word.length() > 1 && word.charAt(0) == '-') {
@@ -80,7 +97,7 @@ public final class GetOpt {
   }
 
   /// What is no option, in order; complete once [#next()] has answered [#END].
-  public List<String> rest() {
+  public List<String> operands() {
     return operands;
   }
 
@@ -89,59 +106,80 @@ public final class GetOpt {
     cluster = cluster.substring(1);
     int at = letter == ':' ? -1 : shorts.indexOf(letter);
     if (at < 0) {
-      throw unrecognized("-" + letter);
+      return unrecognized("-" + letter, "invalid option -- '" + letter + "'");
     }
-    if (at + 1 < shorts.length() && shorts.charAt(at + 1) == ':') {
-      if (cluster.isEmpty()) {
-        argument = value("-" + letter);
-      } else {
-        argument = cluster;
-        cluster = "";
-      }
+    if (!shorts.startsWith(":", at + 1)) {
+      return letter;
+    }
+    if (!cluster.isEmpty()) {
+      argument = cluster;
+      cluster = "";
+    } else if (next < args.size()) {
+      argument = args.get(next++);
+    } else {
+      return missingArgument("-" + letter, "option requires an argument -- '" + letter + "'");
     }
     return letter;
   }
 
   private int longOption(String word) throws ImgException {
     int equals = word.indexOf('=');
-    String name = equals < 0 ? word.substring(2) : word.substring(2, equals);
-    LongOption option = find(name);
-    if (option == null || (equals >= 0 && !option.takesValue())) {
-      throw unrecognized(word);
+    List<LongOption> matches = find(equals < 0 ? word.substring(2) : word.substring(2, equals));
+    if (matches.isEmpty()) {
+      return unrecognized(word, "unrecognized option '" + word + "'");
     }
-    if (option.takesValue()) {
-      argument = equals < 0 ? value(word) : word.substring(equals + 1);
+    if (matches.size() > 1) {
+      StringBuilder message =
+          new StringBuilder("option '" + word + "' is ambiguous; possibilities:");
+      for (LongOption match : matches) {
+        message.append(" '--").append(match.name()).append('\'');
+      }
+      return unrecognized(word, message.toString());
+    }
+    LongOption option = matches.getFirst();
+    if (!option.takesValue()) {
+      return equals < 0
+          ? option.code()
+          : unrecognized(word, "option '--" + option.name() + "' doesn't allow an argument");
+    }
+    if (equals >= 0) {
+      argument = word.substring(equals + 1);
+    } else if (next < args.size()) {
+      argument = args.get(next++);
+    } else {
+      return missingArgument(word, "option '--" + option.name() + "' requires an argument");
     }
     return option.code();
   }
 
-  /// The option of that name, or the only one that begins so.
-  private @Nullable LongOption find(String name) {
-    LongOption found = null;
+  /// The option with this name, or else those that start with it, without aliases of the first.
+  private List<LongOption> find(String name) {
+    List<LongOption> matches = new ArrayList<>();
     for (LongOption option : longs) {
       if (option.name().equals(name)) {
-        return option;
+        return List.of(option);
+      }
+      if (option.name().startsWith(name)
+          && (matches.isEmpty() || matches.getFirst().code() != option.code())) {
+        matches.add(option);
       }
     }
-    for (LongOption option : longs) {
-      if (option.name().startsWith(name)) {
-        if (found != null && found.code() != option.code()) {
-          return null;
-        }
-        found = option;
-      }
-    }
-    return found;
+    return matches;
   }
 
-  private String value(String option) throws ImgException {
-    if (next == args.size()) {
-      throw QemuImg.usage(console, "missing argument for option '" + option + "'");
-    }
-    return args.get(next++);
+  private int unrecognized(String option, String libcMessage) throws ImgException {
+    return fail("unrecognized option '" + option + "'", libcMessage);
   }
 
-  private ImgException unrecognized(String option) {
-    return QemuImg.usage(console, "unrecognized option '" + option + "'");
+  private int missingArgument(String option, String libcMessage) throws ImgException {
+    return fail("missing argument for option '" + option + "'", libcMessage);
+  }
+
+  private int fail(String qemuMessage, String libcMessage) throws ImgException {
+    if (program == null) {
+      throw QemuImg.usage(console, qemuMessage);
+    }
+    console.line(program + ": " + libcMessage);
+    return BAD;
   }
 }

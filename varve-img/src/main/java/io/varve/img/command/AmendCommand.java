@@ -70,7 +70,7 @@ final class AmendCommand implements Command {
     if (changes == null) {
       throw QemuImg.usage(console, "Must specify options (-o)");
     }
-    return amend(console, images, changes, options.rest());
+    return amend(console, images, changes, options.operands());
   }
 
   private int amend(Console console, Images images, String wanted, List<String> operands)

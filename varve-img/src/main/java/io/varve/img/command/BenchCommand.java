@@ -74,7 +74,7 @@ final class BenchCommand implements Command {
       }
       take(c, line, images);
     }
-    if (line.rest().size() != 1) {
+    if (line.operands().size() != 1) {
       throw QemuImg.usage(console, "Expecting one image file name");
     }
     if (!write && flushInterval != 0) {
@@ -86,7 +86,7 @@ final class BenchCommand implements Command {
     if (!CacheModes.isKnown(cache)) {
       throw new ImgException("Invalid cache mode");
     }
-    run(console, images, line.rest().getFirst());
+    run(console, images, line.operands().getFirst());
     return 0;
   }
 

@@ -73,7 +73,7 @@ final class BitmapCommand implements Command {
       }
       take(c, options, images);
     }
-    List<String> operands = options.rest();
+    List<String> operands = options.operands();
     requireSense(operands);
     try (OpenedImage image =
             images.open(

@@ -72,7 +72,7 @@ final class CheckCommand implements Command {
       }
       take(console, c, options, images);
     }
-    if (options.rest().size() != 1) {
+    if (options.operands().size() != 1) {
       throw QemuImg.usage(console, "Expecting one image file name");
     }
     requireCache();
@@ -82,7 +82,7 @@ final class CheckCommand implements Command {
             .withWritable(repair != null)
             .withForceShare(forceShare)
             .withCache(cache);
-    fileName = options.rest().getFirst();
+    fileName = options.operands().getFirst();
     ImageSpec spec = new ImageSpec(fileName, format, imageOpts);
     int exit;
     boolean marked;

@@ -72,10 +72,10 @@ final class CompareCommand implements Command {
         }
       }
     }
-    if (line.rest().size() != 2) {
+    if (line.operands().size() != 2) {
       throw QemuImg.usage(console, "Expecting two image file names");
     }
-    return open(console, images, line.rest());
+    return open(console, images, line.operands());
   }
 
   /// 1 would mean that the images differ.

@@ -106,7 +106,7 @@ final class ConvertRequest {
       }
     }
     request.requireSense();
-    request.takeNames(line.rest());
+    request.takeNames(line.operands());
     return request;
   }
 

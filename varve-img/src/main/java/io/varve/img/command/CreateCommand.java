@@ -64,7 +64,7 @@ final class CreateCommand implements Command {
         }
       }
     }
-    return run(console, line.rest(), images);
+    return run(console, line.operands(), images);
   }
 
   private int run(Console console, List<String> operands, Images images)

@@ -65,7 +65,7 @@ final class DdCommand implements Command {
         }
       }
     }
-    for (String operand : line.rest()) {
+    for (String operand : line.operands()) {
       take(operand);
     }
     if (input == null || output == null) {

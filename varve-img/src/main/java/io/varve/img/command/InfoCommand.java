@@ -55,7 +55,7 @@ final class InfoCommand implements Command {
         }
       }
     }
-    if (line.rest().size() != 1) {
+    if (line.operands().size() != 1) {
       throw QemuImg.usage(console, "Expecting one image file name");
     }
     if (!output.equals("human") && !output.equals("json")) {
@@ -67,7 +67,7 @@ final class InfoCommand implements Command {
     InfoPrinter.print(
         console,
         new InfoReader(images, forceShare),
-        new ImageSpec(line.rest().getFirst(), format, imageOpts),
+        new ImageSpec(line.operands().getFirst(), format, imageOpts),
         chain,
         output.equals("json"));
     return 0;

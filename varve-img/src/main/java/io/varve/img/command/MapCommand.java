@@ -73,12 +73,12 @@ final class MapCommand implements Command {
         }
       }
     }
-    if (line.rest().size() != 1) {
+    if (line.operands().size() != 1) {
       throw QemuImg.usage(console, "Expecting one image file name");
     }
     OpenHow how = OpenHow.readOnly().withForceShare(share);
     try (OpenedImage image =
-        images.open(new ImageSpec(line.rest().getFirst(), format, imageOpts), how)) {
+        images.open(new ImageSpec(line.operands().getFirst(), format, imageOpts), how)) {
       print(console, image.behindFilters());
     }
     return 0;

@@ -79,7 +79,7 @@ final class MeasureCommand implements Command {
     if (!output.equals("human") && !output.equals("json")) {
       throw new ImgException("--output must be used with human or json as argument.");
     }
-    List<String> operands = line.rest();
+    List<String> operands = line.operands();
     if (operands.size() > 1) {
       throw new ImgException("At most one filename argument is allowed.");
     }

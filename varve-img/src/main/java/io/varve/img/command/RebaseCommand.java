@@ -85,7 +85,7 @@ final class RebaseCommand implements Command {
         }
       }
     }
-    if (line.rest().size() != 1) {
+    if (line.operands().size() != 1) {
       throw QemuImg.usage(console, "Expecting one image file name");
     }
     if (!unsafe && base == null) {
@@ -94,7 +94,7 @@ final class RebaseCommand implements Command {
     ProgressText text = new ProgressText(console, progress && !quiet);
     text.set(0);
     try {
-      run(console, images, new ImageSpec(line.rest().getFirst(), format, imageOpts), text);
+      run(console, images, new ImageSpec(line.operands().getFirst(), format, imageOpts), text);
     } finally {
       text.end();
     }

@@ -94,7 +94,7 @@ final class ResizeCommand implements Command {
         default -> throw new IllegalStateException("option " + c);
       }
     }
-    operands.addAll(options.rest());
+    operands.addAll(options.operands());
     return false;
   }
 

@@ -85,12 +85,12 @@ final class SnapshotCommand implements Command {
         default -> throw new IllegalStateException("option " + c);
       }
     }
-    if (options.rest().size() != 1) {
+    if (options.operands().size() != 1) {
       throw QemuImg.usage(console, "Expecting one image file name");
     }
     boolean changes = action == 'a' || action == 'c' || action == 'd';
     OpenHow how = OpenHow.readOnly().withWritable(changes).withForceShare(forceShare);
-    ImageSpec spec = new ImageSpec(options.rest().getFirst(), format, imageOpts);
+    ImageSpec spec = new ImageSpec(options.operands().getFirst(), format, imageOpts);
     try (OpenedImage image = images.open(spec, how)) {
       if (action == 'a' && image.formatName().equals("raw") && image.probed()) {
         // QEMU looks for the snapshot beneath the format, and opens that again.

@@ -3,9 +3,9 @@ package io.varve.img.program;
 
 import io.varve.img.Console;
 import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import io.varve.img.args.LongOption;
 import io.varve.img.open.Images;
-import io.varve.img.shell.CLikeOptions;
 import io.varve.img.shell.LineReader;
 import io.varve.img.shell.OpenOptions;
 import io.varve.img.shell.Session;
@@ -52,30 +52,30 @@ public final class QemuIo {
   }
 
   private int run(List<String> arguments) throws ImgException, IOException {
-    CLikeOptions line =
-        new CLikeOptions(
-            console,
-            console.program(),
-            arguments,
-            SHORT_OPTIONS,
-            LongOption.flag("help", 'h'),
-            LongOption.flag("version", 'V'),
-            LongOption.value("cmd", 'c'),
-            LongOption.value("format", 'f'),
-            LongOption.flag("read-only", 'r'),
-            LongOption.flag("snapshot", 's'),
-            LongOption.flag("nocache", 'n'),
-            LongOption.flag("copy-on-read", 'C'),
-            LongOption.flag("misalign", 'm'),
-            LongOption.flag("native-aio", 'k'),
-            LongOption.value("aio", 'i'),
-            LongOption.value("discard", 'd'),
-            LongOption.value("cache", 't'),
-            LongOption.value("trace", 'T'),
-            LongOption.flag("force-share", 'U'),
-            LongOption.value("object", OBJECT),
-            LongOption.flag("image-opts", IMAGE_OPTS));
-    for (int c = line.next(); c != CLikeOptions.END; c = line.next()) {
+    GetOpt line =
+        new GetOpt(
+                console,
+                arguments,
+                SHORT_OPTIONS,
+                LongOption.flag("help", 'h'),
+                LongOption.flag("version", 'V'),
+                LongOption.value("cmd", 'c'),
+                LongOption.value("format", 'f'),
+                LongOption.flag("read-only", 'r'),
+                LongOption.flag("snapshot", 's'),
+                LongOption.flag("nocache", 'n'),
+                LongOption.flag("copy-on-read", 'C'),
+                LongOption.flag("misalign", 'm'),
+                LongOption.flag("native-aio", 'k'),
+                LongOption.value("aio", 'i'),
+                LongOption.value("discard", 'd'),
+                LongOption.value("cache", 't'),
+                LongOption.value("trace", 'T'),
+                LongOption.flag("force-share", 'U'),
+                LongOption.value("object", OBJECT),
+                LongOption.flag("image-opts", IMAGE_OPTS))
+            .withLibcErrors(console.program());
+    for (int c = line.next(); c != GetOpt.END; c = line.next()) {
       switch (c) {
         case 'h' -> {
           console.out().print(HelpText.IO_USAGE);
@@ -85,7 +85,7 @@ public final class QemuIo {
           HelpText.version(console);
           return 0;
         }
-        case CLikeOptions.BAD -> {
+        case GetOpt.BAD -> {
           console.out().print(HelpText.IO_USAGE);
           return 1;
         }
@@ -102,7 +102,7 @@ public final class QemuIo {
     return runSession(line.operands());
   }
 
-  private void takeOption(int option, CLikeOptions line) throws ImgException, IOException {
+  private void takeOption(int option, GetOpt line) throws ImgException, IOException {
     switch (option) {
       case 'c' -> commands.add(line.argument());
       case 'f' -> {

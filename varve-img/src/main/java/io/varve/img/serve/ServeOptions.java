@@ -3,10 +3,10 @@ package io.varve.img.serve;
 
 import io.varve.img.Console;
 import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import io.varve.img.args.LongOption;
 import io.varve.img.args.Sizes;
 import io.varve.img.open.Images;
-import io.varve.img.shell.CLikeOptions;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -70,11 +70,11 @@ final class ServeOptions {
 
   static ServeOptions parse(Console console, Images images, List<String> arguments)
       throws ImgException, IOException {
-    CLikeOptions line =
-        new CLikeOptions(console, console.program(), arguments, SHORT, longOptions());
+    GetOpt line =
+        new GetOpt(console, arguments, SHORT, longOptions()).withLibcErrors(console.program());
     ServeOptions options = new ServeOptions();
-    for (int c = line.next(); c != CLikeOptions.END; c = line.next()) {
-      if (c == CLikeOptions.BAD) {
+    for (int c = line.next(); c != GetOpt.END; c = line.next()) {
+      if (c == GetOpt.BAD) {
         throw new ImgException("Try `" + console.program() + " --help' for more information.");
       }
       options.take(c, line, images);
@@ -126,7 +126,7 @@ final class ServeOptions {
     };
   }
 
-  private void take(int option, CLikeOptions line, Images images) throws ImgException, IOException {
+  private void take(int option, GetOpt line, Images images) throws ImgException, IOException {
     switch (option) {
       case 'h' -> task = Task.HELP;
       case 'V' -> task = Task.VERSION;
@@ -153,7 +153,7 @@ final class ServeOptions {
     }
   }
 
-  private void takeConnection(int option, CLikeOptions line) throws ImgException {
+  private void takeConnection(int option, GetOpt line) throws ImgException {
     switch (option) {
       case 'k' -> socket = line.argument();
       case 'b' -> host = line.argument();
@@ -167,7 +167,7 @@ final class ServeOptions {
     }
   }
 
-  private static void refuse(int option, CLikeOptions line) throws ImgException {
+  private static void refuse(int option, GetOpt line) throws ImgException {
     switch (option) {
       case AIO -> {
         if (!List.of("threads", "native", "io_uring").contains(line.argument())) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.shell;
 
+import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
@@ -23,12 +25,12 @@ final class DiscardCommand extends ShellCommand {
   }
 
   @Override
-  boolean run(Session session, List<String> words) {
+  boolean run(Session session, List<String> words) throws ImgException {
     PrintStream out = session.out();
     boolean machine = false;
     boolean quiet = false;
-    CLikeOptions options = options(session, words, "Cq");
-    for (int c = options.next(); c != CLikeOptions.END; c = options.next()) {
+    GetOpt options = options(session, words, "Cq");
+    for (int c = options.next(); c != GetOpt.END; c = options.next()) {
       switch (c) {
         case 'C' -> machine = true;
         case 'q' -> quiet = true;

@@ -2,6 +2,7 @@
 package io.varve.img.shell;
 
 import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import java.util.List;
 
 /// `open`: another image.
@@ -25,8 +26,8 @@ final class OpenCommand extends ShellCommand {
   boolean run(Session session, List<String> words) throws ImgException {
     OpenOptions open = new OpenOptions();
     boolean hasOptions = false;
-    CLikeOptions options = options(session, words, "snCro:ki:t:d:U");
-    for (int c = options.next(); c != CLikeOptions.END; c = options.next()) {
+    GetOpt options = options(session, words, "snCro:ki:t:d:U");
+    for (int c = options.next(); c != GetOpt.END; c = options.next()) {
       boolean takesValue = c == 'o' || c == 'i' || c == 't' || c == 'd';
       String value = takesValue ? options.argument() : "";
       if (c == 'o') {
@@ -36,7 +37,7 @@ final class OpenCommand extends ShellCommand {
         }
         hasOptions = true;
         open.add(session.console(), value);
-      } else if (c == CLikeOptions.BAD || !open.take(c, value)) {
+      } else if (c == GetOpt.BAD || !open.take(c, value)) {
         return misused(session);
       }
     }

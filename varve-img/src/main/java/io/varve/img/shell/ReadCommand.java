@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.img.shell;
 
+import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import java.io.IOException;
 import java.util.List;
 
@@ -31,9 +33,9 @@ final class ReadCommand extends ShellCommand {
   }
 
   @Override
-  boolean run(Session session, List<String> words) throws IOException {
-    CLikeOptions options = options(session, words, "bCl:pP:qrs:v");
-    for (int c = options.next(); c != CLikeOptions.END; c = options.next()) {
+  boolean run(Session session, List<String> words) throws ImgException, IOException {
+    GetOpt options = options(session, words, "bCl:pP:qrs:v");
+    for (int c = options.next(); c != GetOpt.END; c = options.next()) {
       switch (c) {
         case 'b' -> vmState = true;
         case 'C' -> machine = true;

@@ -2,6 +2,7 @@
 package io.varve.img.shell;
 
 import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import io.varve.img.args.OptionTree;
 import io.varve.img.open.OpenedImage;
 import java.util.List;
@@ -30,8 +31,8 @@ final class ReopenCommand extends ShellCommand {
   @Override
   boolean run(Session session, List<String> words) throws ImgException {
     OptionTree changes = new OptionTree();
-    CLikeOptions options = options(session, words, "c:o:rw");
-    for (int c = options.next(); c != CLikeOptions.END; c = options.next()) {
+    GetOpt options = options(session, words, "c:o:rw");
+    for (int c = options.next(); c != GetOpt.END; c = options.next()) {
       switch (c) {
         case 'c' -> {
           cache = CacheMode.of(options.argument());

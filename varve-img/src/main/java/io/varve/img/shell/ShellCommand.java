@@ -2,6 +2,7 @@
 package io.varve.img.shell;
 
 import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -72,9 +73,9 @@ abstract class ShellCommand {
   abstract boolean run(Session session, List<String> words) throws ImgException, IOException;
 
   /// Its options; a bad one is complained of under the name that was typed.
-  static CLikeOptions options(Session session, List<String> words, String shorts) {
-    return new CLikeOptions(
-        session.console(), words.getFirst(), words.subList(1, words.size()), shorts);
+  static GetOpt options(Session session, List<String> words, String shorts) {
+    return new GetOpt(session.console(), words.subList(1, words.size()), shorts)
+        .withLibcErrors(words.getFirst());
   }
 
   /// Prints the usage line; the command has failed.

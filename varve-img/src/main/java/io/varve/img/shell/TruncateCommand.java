@@ -3,6 +3,7 @@ package io.varve.img.shell;
 
 import io.varve.image.Preallocation;
 import io.varve.img.ImgException;
+import io.varve.img.args.GetOpt;
 import java.io.IOException;
 import java.util.List;
 
@@ -21,8 +22,8 @@ final class TruncateCommand extends ShellCommand {
   @Override
   boolean run(Session session, List<String> words) throws ImgException, IOException {
     Preallocation ahead = Preallocation.OFF;
-    CLikeOptions options = options(session, words, "m:");
-    for (int c = options.next(); c != CLikeOptions.END; c = options.next()) {
+    GetOpt options = options(session, words, "m:");
+    for (int c = options.next(); c != GetOpt.END; c = options.next()) {
       if (c != 'm') {
         return misused(session);
       }

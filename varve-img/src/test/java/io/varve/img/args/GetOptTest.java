@@ -6,11 +6,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.img.Console;
 import io.varve.img.ImgException;
+import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Options as the C library's `getopt_long` finds them.
 class GetOptTest {
@@ -40,7 +44,7 @@ class GetOptTest {
     assertThat(options.next()).isEqualTo('f');
     assertThat(options.argument()).isEqualTo("raw");
     assertThat(options.next()).isEqualTo(GetOpt.END);
-    assertThat(options.rest()).containsExactly("a");
+    assertThat(options.operands()).containsExactly("a");
   }
 
   @Test
@@ -51,7 +55,7 @@ class GetOptTest {
     assertThat(options.next()).isEqualTo(300);
     assertThat(options.argument()).isEqualTo("--");
     assertThat(options.next()).isEqualTo(GetOpt.END);
-    assertThat(options.rest()).containsExactly("x");
+    assertThat(options.operands()).containsExactly("x");
   }
 
   @Test
@@ -59,7 +63,7 @@ class GetOptTest {
     GetOpt options = of("a", "-q", "-", "--", "-q", "--format");
     assertThat(options.next()).isEqualTo('q');
     assertThat(options.next()).isEqualTo(GetOpt.END);
-    assertThat(options.rest()).containsExactly("a", "-", "-q", "--format");
+    assertThat(options.operands()).containsExactly("a", "-", "-q", "--format");
   }
 
   @Test
@@ -93,5 +97,39 @@ class GetOptTest {
         .hasMessageContaining("missing argument for option '-f'");
     assertThatThrownBy(() -> of("--format").next())
         .hasMessageContaining("missing argument for option '--format'");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '"',
+      textBlock =
+          """
+          -x       | invalid option -- 'x'
+          -f       | option requires an argument -- 'f'
+          --x=1    | unrecognized option '--x=1'
+          --fo     | option '--fo' is ambiguous; possibilities: '--format' '--fork'
+          --form   | option '--format' requires an argument
+          --fork=1 | option '--fork' doesn't allow an argument
+          """)
+  void printsTheErrorsOfTheCLibrary(String argument, String message) throws ImgException {
+    ByteArrayOutputStream errors = new ByteArrayOutputStream();
+    Console console =
+        new Console(
+            "qemu-nbd",
+            Path.of("/"),
+            InputStream.nullInputStream(),
+            OutputStream.nullOutputStream(),
+            errors);
+    GetOpt options =
+        new GetOpt(
+            console,
+            List.of(argument),
+            "f:",
+            LongOption.value("format", 'f'),
+            LongOption.flag("fork", 300));
+
+    assertThat(options.withLibcErrors("name").next()).isEqualTo(GetOpt.BAD);
+    assertThat(errors.toString(StandardCharsets.UTF_8)).isEqualTo("name: " + message + "\n");
   }
 }
