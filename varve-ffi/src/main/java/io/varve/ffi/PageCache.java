@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ffi;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
+import io.varve.ffi.internal.Mount;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -42,8 +39,7 @@ public final class PageCache {
   /// Not cached, because another file system may get the device number.
   private static boolean isCephFuse(long device) throws IOException {
     String number = (device >>> 32) + ":" + (int) device;
-    return new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), ISO_8859_1)
-        .lines()
-        .anyMatch(line -> line.contains(" - fuse.ceph") && line.split(" ", 4)[2].equals(number));
+    return Mount.all().stream()
+        .anyMatch(mount -> mount.device().equals(number) && mount.type().startsWith("fuse.ceph"));
   }
 }

@@ -3,6 +3,7 @@ package io.varve.engine.file;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
+import io.varve.ffi.internal.Mount;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -121,7 +122,7 @@ public final class HangGuard {
   /// A worker on a mount that was replaced may never return, and says nothing about the new one.
   private void forgetFormerMounts() throws IOException {
     if (!blocked.isEmpty()) {
-      String mount = MountInfo.id(directory);
+      String mount = Mount.idOf(directory);
       blocked.keySet().removeIf(worker -> !worker.mount().equals(mount));
     }
   }

@@ -2,6 +2,7 @@
 package io.varve.engine.file;
 
 import io.varve.engine.StoreException;
+import io.varve.ffi.internal.Mount;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -97,7 +98,7 @@ final class IoWorker<T> implements Runnable {
   /// Records the mount that it may be blocked on, unless it has.
   void recordMount(Path directory) throws IOException {
     if (mount.isEmpty()) {
-      mount = MountInfo.id(directory);
+      mount = Mount.idOf(directory);
     }
   }
 

@@ -8,6 +8,7 @@ import io.varve.ffi.Fd;
 import io.varve.ffi.FileStat;
 import io.varve.ffi.OpenFlag;
 import io.varve.ffi.SystemCallException;
+import io.varve.ffi.internal.Mount;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -17,15 +18,11 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /// Tells a mounted drive from its empty mount point.
 public final class MountPoints {
   private static final Path CONFIGURED = Path.of("/etc/fstab");
-  private static final Path MOUNTED = Path.of("/proc/self/mounts");
-  private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
   private static final int MAX_DEPTH = 8;
 
   /// A file by which the user shows that a directory is no mount point.
@@ -47,7 +44,7 @@ public final class MountPoints {
   /// True if a file system other than the root is mounted on this directory or on its parent.
   static boolean isTopOfDrive(Path folder) {
     try {
-      List<Path> mounted = read(MOUNTED);
+      List<Path> mounted = mounted();
       return mounted.contains(folder) || mounted.contains(folder.resolveSibling(".").normalize());
     } catch (IOException _) {
       // This only chooses between two messages about a missing drive.
@@ -61,11 +58,11 @@ public final class MountPoints {
   }
 
   static void requireMounted(Path folder, Path fstab) throws IOException {
-    for (Path point : Files.isReadable(fstab) ? read(fstab) : List.<Path>of()) {
+    for (Path point : configured(fstab)) {
       // The listing triggers an automount, so it precedes the lookup.
       if ((folder.startsWith(point) || resolved(folder).startsWith(point))
           && isEmpty(point)
-          && !read(MOUNTED).contains(resolved(point))) {
+          && !mounted().contains(resolved(point))) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "%s is under %s, where %s has a drive that is not mounted"
@@ -78,7 +75,7 @@ public final class MountPoints {
   /// The mount point of the file system that has an existing file; empty for the root's. The bind
   /// mounts of a service's sandbox do not count.
   public static Optional<Path> of(Path file) throws IOException {
-    List<Path> mounted = read(MOUNTED);
+    List<Path> mounted = mounted();
     for (Path at = file.toRealPath(); at.getParent() != null; at = at.resolveSibling("")) {
       if (mounted.contains(at)
           && FileStat.of(at).device() != FileStat.of(at.resolveSibling("")).device()) {
@@ -100,8 +97,8 @@ public final class MountPoints {
     }
     // The listing triggers an automount, so it precedes the lookup.
     boolean empty = isEmpty(point);
-    boolean configured = Files.isReadable(CONFIGURED) && read(CONFIGURED).contains(former);
-    if (read(MOUNTED).stream().noneMatch(it -> it.startsWith(point) && file.startsWith(it))
+    boolean configured = configured(CONFIGURED).contains(former);
+    if (mounted().stream().noneMatch(it -> it.startsWith(point) && file.startsWith(it))
         && (configured || empty || hasNoFiles(point))) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
@@ -120,7 +117,7 @@ public final class MountPoints {
     while (!Files.exists(existing) && existing.getParent() != null) {
       existing = existing.getParent();
     }
-    if (isEmpty(existing) && !read(MOUNTED).contains(resolved(existing))) {
+    if (isEmpty(existing) && !mounted().contains(resolved(existing))) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "%s is empty, and may be the mount point of a drive that is not mounted"
@@ -158,29 +155,32 @@ public final class MountPoints {
     }
   }
 
-  /// The mount points in a file with the format of fstab(5), without the root and automounts.
-  private static List<Path> read(Path table) throws IOException {
-    return new String(Files.readAllBytes(table), StandardCharsets.UTF_8)
+  private static List<Path> mounted() throws IOException {
+    return Mount.all().stream().flatMap(mount -> drive(mount.point(), mount.type())).toList();
+  }
+
+  /// The mount points in a file with the format of fstab(5); empty if it is not readable.
+  private static List<Path> configured(Path fstab) throws IOException {
+    if (!Files.isReadable(fstab)) {
+      return List.of();
+    }
+    return new String(Files.readAllBytes(fstab), StandardCharsets.UTF_8)
         .lines()
         .map(line -> line.strip().split("\\s+"))
         .filter(words -> words.length > 2 && !words[0].startsWith("#"))
-        .filter(words -> words[1].matches("/.+") && !words[2].equals("autofs"))
-        .flatMap(words -> path(words[1]).stream())
+        .flatMap(words -> drive(Mount.unescape(words[1]), words[2]))
         .toList();
   }
 
-  /// Empty for a name that this locale cannot encode, which no pool or repository can have either.
-  private static Optional<Path> path(String field) {
+  /// Empty for the root, for an automount, and for a name that this locale cannot encode, which no
+  /// pool or repository can have either.
+  private static Stream<Path> drive(String point, String type) {
     try {
-      return Optional.of(
-          Path.of(
-              ESCAPE
-                  .matcher(field)
-                  .replaceAll(each ->
-                      Matcher.quoteReplacement(
-                          Character.toString(Integer.parseInt(each.group(1), 8))))));
+      return point.matches("(?s)/.+") && !type.equals("autofs")
+          ? Stream.of(Path.of(point))
+          : Stream.empty();
     } catch (InvalidPathException _) {
-      return Optional.empty();
+      return Stream.empty();
     }
   }
 }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.ffi.internal.Mount;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
@@ -77,7 +78,7 @@ public record MountHazard(String reason, String fix) {
     return switch (type) {
       case "ceph", "fuse.ceph", "fuse.ceph-fuse" -> null;
       case "nfs", "nfs4" -> ofNfs(mount, nfsParameters.resolve("recover_lost_locks"));
-      case "fuse.glusterfs" -> ofGluster(mount.point().resolve(".meta"));
+      case "fuse.glusterfs" -> ofGluster(Path.of(mount.point(), ".meta"));
       default ->
           UNVERIFIED.contains(type) || type.equals("fuse") || type.startsWith("fuse.")
               ? new MountHazard(

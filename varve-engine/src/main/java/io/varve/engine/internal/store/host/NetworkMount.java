@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.store.host;
 
+import io.varve.ffi.internal.Mount;
 import java.io.IOException;
 import java.nio.file.Path;
 

@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.host;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.ffi.internal.Mount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,7 +42,7 @@ public final class NfsMount {
   }
 
   /// A later mount hides the earlier ones at the same point.
-  static Duration lease(String mountstats, Path point) {
+  static Duration lease(String mountstats, String point) {
     String header = " mounted on " + Mount.escape(point) + " with fstype nfs";
     Duration lease = USUAL_LEASE;
     for (String device : mountstats.split("(?m)^device ", -1)) {

@@ -4,10 +4,10 @@ package io.varve.engine.internal.store.metadata;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.HangGuard;
-import io.varve.engine.file.MountInfo;
 import io.varve.engine.internal.store.host.CephMount;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
+import io.varve.ffi.internal.Mount;
 import java.io.IOException;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -45,7 +45,7 @@ final class BoundedIo {
 
   /// @throws BusyException if the pool does not respond
   <T> T call(Problems.Body<T> action) throws IOException {
-    if ((!overdue.isEmpty() && overdue.containsValue(MountInfo.id(poolDir.root())))
+    if ((!overdue.isEmpty() && overdue.containsValue(Mount.idOf(poolDir.root())))
         || HangGuard.of(poolDir.root()).isHung()) {
       throw unresponsive();
     }
@@ -69,7 +69,7 @@ final class BoundedIo {
           return result.get(SLICE_MILLIS, TimeUnit.MILLISECONDS);
         } catch (TimeoutException _) {
           if (slice++ == 0) {
-            mount = MountInfo.id(poolDir.root());
+            mount = Mount.idOf(poolDir.root());
           }
         } catch (InterruptedException _) {
           // A cancelled operation still needs transactions to roll back.

@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.ffi.internal.Mount;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 

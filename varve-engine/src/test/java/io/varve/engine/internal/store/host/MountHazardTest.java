@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.ffi.internal.Mount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,7 +37,7 @@ class MountHazardTest {
 
     assertThat(Mount.find(table, Path.of("/srv/my pool/hidden")))
         .isEqualTo(
-            new Mount(Path.of("/srv/my pool"), "nfs4", "h:/p", Map.of("rw", "", "vers", "4.2")));
+            new Mount("3", "0:6", "/srv/my pool", "nfs4", "h:/p", Map.of("rw", "", "vers", "4.2")));
     assertThat(Mount.find(table, Path.of("/srv/my pools")).type()).isEqualTo("ext4");
   }
 

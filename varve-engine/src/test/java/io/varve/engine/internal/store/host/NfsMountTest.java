@@ -3,7 +3,6 @@ package io.varve.engine.internal.store.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 class NfsMountTest {
@@ -21,11 +20,11 @@ class NfsMountTest {
 
   @Test
   void readsTheLeaseOfTheVisibleMount() {
-    assertThat(NfsMount.lease(STATISTICS, Path.of("/mnt/my pool"))).hasSeconds(180);
+    assertThat(NfsMount.lease(STATISTICS, "/mnt/my pool")).hasSeconds(180);
   }
 
   @Test
   void assumesTheUsualLeaseIfTheKernelShowsNone() {
-    assertThat(NfsMount.lease(STATISTICS, Path.of("/mnt/old"))).hasSeconds(90);
+    assertThat(NfsMount.lease(STATISTICS, "/mnt/old")).hasSeconds(90);
   }
 }
