@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.nbd;
 
+import io.varve.nbd.tls.Pem;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
-import java.security.PrivateKey;
 import java.security.cert.CRL;
+import java.security.cert.CRLException;
 import java.security.cert.CertStore;
-import java.security.cert.Certificate;
+import java.security.cert.CertificateFactory;
 import java.security.cert.CollectionCertStoreParameters;
 import java.security.cert.PKIXBuilderParameters;
 import java.security.cert.X509CertSelector;
 import java.util.Collection;
-import java.util.List;
 import javax.net.ssl.CertPathTrustManagerParameters;
 import javax.net.ssl.KeyManager;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
@@ -35,8 +35,6 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Keys are not encrypted. A server asks for certificates of its clients unless it is told not to.
 public final class NbdTls {
-  private static final char[] NO_PASSWORD = new char[0];
-
   private final SSLContext context;
   private final boolean server;
   private final boolean verify;
@@ -75,7 +73,7 @@ public final class NbdTls {
           null);
       return new NbdTls(context, server, verify);
     } catch (GeneralSecurityException e) {
-      throw new IOException(folder + ": certificates of no use: " + e.getMessage(), e);
+      throw new IOException("cannot use the TLS credentials: " + e.getMessage(), e);
     }
   }
 
@@ -85,31 +83,24 @@ public final class NbdTls {
     if (!needed && !Files.exists(certificate)) {
       return null;
     }
-    List<Certificate> chain = Pem.certificates(certificate);
-    PrivateKey key = Pem.key(folder.resolve(side + "-key.pem"));
-    KeyStore store = KeyStore.getInstance("PKCS12");
-    store.load(null, null);
-    store.setKeyEntry(side, key, NO_PASSWORD, chain.toArray(Certificate[]::new));
-    KeyManagerFactory factory = KeyManagerFactory.getInstance("PKIX");
-    factory.init(store, NO_PASSWORD);
-    return factory.getKeyManagers();
+    return Pem.keyManagers(
+        Pem.read(certificate).certificates(), Pem.read(folder.resolve(side + "-key.pem")).key());
   }
 
   private static TrustManagerFactory trust(Path folder)
       throws IOException, GeneralSecurityException {
-    KeyStore store = KeyStore.getInstance("PKCS12");
-    store.load(null, null);
-    int number = 0;
-    for (Certificate each : Pem.certificates(folder.resolve("ca-cert.pem"))) {
-      store.setCertificateEntry("ca" + number++, each);
-    }
+    KeyStore store = Pem.trustStore(Pem.read(folder.resolve("ca-cert.pem")).certificates());
     PKIXBuilderParameters rules = new PKIXBuilderParameters(store, new X509CertSelector());
-    Path taken = folder.resolve("ca-crl.pem");
-    rules.setRevocationEnabled(Files.exists(taken));
+    Path revocations = folder.resolve("ca-crl.pem");
+    rules.setRevocationEnabled(Files.exists(revocations));
     if (rules.isRevocationEnabled()) {
-      Collection<? extends CRL> lists = Pem.revocations(taken);
-      rules.addCertStore(
-          CertStore.getInstance("Collection", new CollectionCertStoreParameters(lists)));
+      try (InputStream in = Files.newInputStream(revocations)) {
+        Collection<? extends CRL> lists = CertificateFactory.getInstance("X.509").generateCRLs(in);
+        rules.addCertStore(
+            CertStore.getInstance("Collection", new CollectionCertStoreParameters(lists)));
+      } catch (CRLException e) {
+        throw new CRLException(revocations + ": " + e.getMessage(), e);
+      }
     }
     TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
     factory.init(new CertPathTrustManagerParameters(rules));

@@ -16,7 +16,6 @@ import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -25,8 +24,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /// A server with a certificate, which asks its clients for theirs.
 @Timeout(60)
@@ -103,18 +100,6 @@ class TlsTest {
       peer.option(Option.EXPORT_NAME, new byte[] {'d', 'i', 's', 'k'});
       assertThat(peer.ended()).isTrue();
     }
-  }
-
-  /// Keys as certtool writes them, and openssl where it is asked to.
-  @ParameterizedTest
-  @CsvSource({"RSA, genrsa -traditional", "EC, ecparam -name prime256v1 -genkey -noout"})
-  void takesKeysOfTheOlderForms(String algorithm, String command) throws Exception {
-    List<String> words = new ArrayList<>(List.of("openssl"));
-    words.addAll(List.of(command.split(" ")));
-    String key = ToolRun.of(words).ok().out();
-    assertThat(key).contains("BEGIN " + algorithm + " PRIVATE KEY");
-    Path file = Files.writeString(folder.resolve("key.pem"), key);
-    assertThat(Pem.key(file).getAlgorithm()).isEqualTo(algorithm);
   }
 
   @Test

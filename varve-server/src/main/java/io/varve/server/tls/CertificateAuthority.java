@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.tls;
 
+import io.varve.nbd.tls.Pem;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.security.GeneralSecurityException;
@@ -110,7 +111,7 @@ public record CertificateAuthority(String certificate, String key) {
 
   private static X500Name subjectOf(String certificate) {
     return X500Name.getInstance(
-        PemFiles.certificates(certificate, "the cluster's certificate")
+        PemFiles.certificates(new Pem("the cluster's certificate", certificate))
             .getFirst()
             .getSubjectX500Principal()
             .getEncoded());
@@ -134,7 +135,7 @@ public record CertificateAuthority(String certificate, String key) {
   }
 
   private static ContentSigner signer(String key) throws IOException {
-    PrivateKey parsed = ServerCertificate.parseKey(key, "the cluster's key");
+    PrivateKey parsed = PemFiles.key(new Pem("the cluster's key", key));
     try {
       return new JcaContentSignerBuilder("SHA256withECDSA").build(parsed);
     } catch (OperatorCreationException e) {

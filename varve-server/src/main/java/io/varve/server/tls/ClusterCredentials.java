@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.tls;
 
+import io.varve.nbd.tls.Pem;
 import java.io.IOException;
 import java.security.cert.CertificateException;
 import org.jspecify.annotations.Nullable;
@@ -18,13 +19,15 @@ public record ClusterCredentials(
   }
 
   public PeerIdentity identity() throws IOException {
-    return PeerIdentity.of(PemFiles.certificates(certificate, "the host's certificate").getFirst());
+    return PeerIdentity.of(
+        PemFiles.certificates(new Pem("the host's certificate", certificate)).getFirst());
   }
 
   /// What a join token pins.
   public Fingerprint authorityFingerprint() throws IOException {
     try {
-      return Fingerprint.of(PemFiles.certificates(authority, "the cluster's CA").getFirst());
+      return Fingerprint.of(
+          PemFiles.certificates(new Pem("the cluster's CA", authority)).getFirst());
     } catch (CertificateException e) {
       throw new IOException("the cluster's CA is malformed", e);
     }

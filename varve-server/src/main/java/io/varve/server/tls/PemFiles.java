@@ -3,52 +3,33 @@ package io.varve.server.tls;
 
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
-import java.io.ByteArrayInputStream;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.security.cert.CertificateException;
-import java.security.cert.CertificateFactory;
+import io.varve.nbd.tls.Pem;
+import java.security.GeneralSecurityException;
+import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
-/// Reads certificates from PEM files, with the JDK alone: a client does not load Bouncy Castle.
+/// Reports the errors of [Pem] as invalid requests, and writes PEM blocks.
 final class PemFiles {
-  private static final Pattern CERTIFICATE =
-      Pattern.compile("-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----");
-
   private PemFiles() {}
 
-  /// The certificates of a file, in order. Other blocks, such as a key, are ignored.
-  ///
-  /// @throws InvalidRequestException if it has none, or a malformed one
-  static List<X509Certificate> certificates(Path file) throws IOException {
-    return certificates(Files.readString(file, StandardCharsets.ISO_8859_1), file.toString());
+  /// @throws InvalidRequestException if it has no certificate, or a malformed one
+  static List<X509Certificate> certificates(Pem pem) {
+    try {
+      return pem.certificates();
+    } catch (GeneralSecurityException e) {
+      throw invalid(e, "Use a PEM file with a block that starts with -----BEGIN CERTIFICATE-----.");
+    }
   }
 
-  /// @param file names the text in messages
-  static List<X509Certificate> certificates(String text, String file) {
-    List<X509Certificate> certificates = new ArrayList<>();
-    Matcher block = CERTIFICATE.matcher(text);
+  /// @throws InvalidRequestException if it has no usable key
+  static PrivateKey key(Pem pem) {
     try {
-      CertificateFactory factory = CertificateFactory.getInstance("X.509");
-      while (block.find()) {
-        byte[] pem = block.group().getBytes(StandardCharsets.ISO_8859_1);
-        certificates.add(
-            (X509Certificate) factory.generateCertificate(new ByteArrayInputStream(pem)));
-      }
-    } catch (CertificateException e) {
-      throw invalid(file, "malformed certificate: " + e.getMessage());
+      return pem.key();
+    } catch (GeneralSecurityException e) {
+      throw invalid(e, "Use an unencrypted RSA, ECDSA or Ed25519 key in PEM format.");
     }
-    if (certificates.isEmpty()) {
-      throw invalid(file, "no certificate found");
-    }
-    return certificates;
   }
 
   /// One PEM block.
@@ -57,10 +38,8 @@ final class PemFiles {
     return "-----BEGIN " + type + "-----\n" + lines + "\n-----END " + type + "-----\n";
   }
 
-  private static InvalidRequestException invalid(String file, String reason) {
+  private static InvalidRequestException invalid(GeneralSecurityException cause, String fix) {
     return new InvalidRequestException(
-        ProblemCode.INVALID_REQUEST,
-        file + ": " + reason,
-        "Use a PEM file with a block that starts with -----BEGIN CERTIFICATE-----.");
+        ProblemCode.INVALID_REQUEST, String.valueOf(cause.getMessage()), fix);
   }
 }

@@ -3,17 +3,13 @@ package io.varve.server.tls;
 
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
+import io.varve.nbd.tls.Pem;
 import java.io.IOException;
-import java.io.StringReader;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.Signature;
 import java.security.SignatureException;
-import java.security.cert.Certificate;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Collection;
@@ -22,16 +18,9 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import javax.net.ssl.KeyManager;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
-import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
 import org.bouncycastle.asn1.x509.GeneralName;
-import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
-import org.bouncycastle.openssl.PEMKeyPair;
-import org.bouncycastle.openssl.PEMParser;
-import org.bouncycastle.openssl.jcajce.JcaPEMKeyConverter;
 
 /// The server's certificate chain and private key.
 ///
@@ -48,10 +37,9 @@ public record ServerCertificate(
   /// @param certificateFile the server's certificate, followed by any intermediate ones
   /// @throws InvalidRequestException if a file is unusable, or the two do not belong together
   public static ServerCertificate read(Path certificateFile, Path keyFile) throws IOException {
-    List<X509Certificate> chain = PemFiles.certificates(certificateFile);
+    List<X509Certificate> chain = PemFiles.certificates(Pem.read(certificateFile));
     X509Certificate leaf = chain.getFirst();
-    PrivateKey key =
-        parseKey(Files.readString(keyFile, StandardCharsets.ISO_8859_1), keyFile.toString());
+    PrivateKey key = PemFiles.key(Pem.read(keyFile));
     try {
       if (!matches(key, leaf)) {
         throw invalid(
@@ -59,7 +47,7 @@ public record ServerCertificate(
             "Give the matching key, and put the server's certificate before its issuers.");
       }
       SSLContext context = SSLContext.getInstance("TLS");
-      context.init(keyManagers(chain, key), new TrustManager[0], null);
+      context.init(Pem.keyManagers(chain, key), new TrustManager[0], null);
       return new ServerCertificate(
           certificateFile,
           Fingerprint.of(leaf),
@@ -79,38 +67,6 @@ public record ServerCertificate(
         .filter(name -> name.getFirst().equals(GeneralName.dNSName))
         .map(name -> name.get(1).toString().toLowerCase(Locale.ROOT))
         .collect(Collectors.toUnmodifiableSet());
-  }
-
-  static KeyManager[] keyManagers(List<X509Certificate> chain, PrivateKey key)
-      throws GeneralSecurityException, IOException {
-    // JKS, because PKCS #12 runs a slow key derivation. The store never leaves memory.
-    char[] password = {};
-    KeyStore store = KeyStore.getInstance("JKS");
-    store.load(null, null);
-    store.setKeyEntry("server", key, password, chain.toArray(Certificate[]::new));
-    KeyManagerFactory keys = KeyManagerFactory.getInstance("SunX509");
-    keys.init(store, password);
-    return keys.getKeyManagers();
-  }
-
-  /// @param file names the text in messages
-  static PrivateKey parseKey(String text, String file) {
-    String cure = "Use an unencrypted PEM key. To decrypt one: openssl pkey -in OLD -out NEW";
-    JcaPEMKeyConverter converter =
-        new JcaPEMKeyConverter().setAlgorithmMapping(X9ObjectIdentifiers.id_ecPublicKey, "EC");
-    try (PEMParser parser = new PEMParser(new StringReader(text))) {
-      for (Object block = parser.readObject(); block != null; block = parser.readObject()) {
-        if (block instanceof PrivateKeyInfo key) {
-          return converter.getPrivateKey(key);
-        }
-        if (block instanceof PEMKeyPair pair) {
-          return converter.getPrivateKey(pair.getPrivateKeyInfo());
-        }
-      }
-    } catch (IOException | IllegalStateException e) {
-      throw invalid(file + ": malformed key: " + e.getMessage(), cure);
-    }
-    throw invalid(file + ": no unencrypted private key found", cure);
   }
 
   private static boolean matches(PrivateKey key, X509Certificate certificate)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.tls;
 
+import io.varve.nbd.tls.Pem;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.List;
@@ -47,7 +47,7 @@ public final class ServerTrust {
   /// Trusts the certificates in a PEM file, and those that they have signed for the server's name.
   public static ServerTrust authorities(Path file) throws IOException {
     try {
-      return new ServerTrust(null, trustManagers(PemFiles.certificates(file)));
+      return new ServerTrust(null, trustManagers(PemFiles.certificates(Pem.read(file))));
     } catch (GeneralSecurityException e) {
       throw new IOException(file + ": " + e.getMessage(), e);
     }
@@ -58,10 +58,10 @@ public final class ServerTrust {
       throws IOException {
     try {
       return new ServerTrust(
-          ServerCertificate.keyManagers(
-              PemFiles.certificates(chain, "the client certificate"),
-              ServerCertificate.parseKey(key, "the client's key")),
-          trustManagers(PemFiles.certificates(authorities, "the CA")));
+          Pem.keyManagers(
+              PemFiles.certificates(new Pem("the client certificate", chain)),
+              PemFiles.key(new Pem("the client's key", key))),
+          trustManagers(PemFiles.certificates(new Pem("the CA", authorities))));
     } catch (GeneralSecurityException e) {
       throw new IOException("cannot use the client certificate: " + e.getMessage(), e);
     }
@@ -69,13 +69,8 @@ public final class ServerTrust {
 
   private static TrustManager[] trustManagers(List<X509Certificate> authorities)
       throws GeneralSecurityException, IOException {
-    KeyStore store = KeyStore.getInstance("PKCS12");
-    store.load(null, null);
-    for (X509Certificate certificate : authorities) {
-      store.setCertificateEntry(Integer.toString(store.size()), certificate);
-    }
     TrustManagerFactory factory = TrustManagerFactory.getInstance("PKIX");
-    factory.init(store);
+    factory.init(Pem.trustStore(authorities));
     return factory.getTrustManagers();
   }
 

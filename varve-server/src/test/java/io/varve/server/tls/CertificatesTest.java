@@ -72,6 +72,6 @@ class CertificatesTest {
     assertThatThrownBy(() -> ServerCertificate.read(certificate, folder.resolve("other")))
         .hasMessageContaining("is not the key of");
     assertThatThrownBy(() -> ServerCertificate.read(certificate, certificate))
-        .hasMessageContaining("no unencrypted private key");
+        .hasMessageContaining("no private key found");
   }
 }
