@@ -12,6 +12,7 @@ module io.varve.cli {
   requires io.varve.server;
   requires info.picocli;
   requires java.xml;
+  requires org.yaml.snakeyaml;
   requires tools.jackson.core;
 
   // picocli sets the fields of the commands; nobody else looks inside.

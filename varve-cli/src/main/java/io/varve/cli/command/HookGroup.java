@@ -176,8 +176,8 @@ final class HookGroup {
                   mailServer,
                   mailFrom,
                   mailUser,
-                  mailPasswordFile == null ? null : SecretFile.password(mailPasswordFile),
-                  mailCa == null ? null : SecretFile.read(mailCa)));
+                  mailPasswordFile == null ? null : TextFile.password(mailPasswordFile),
+                  mailCa == null ? null : TextFile.read(mailCa)));
       session.answer(hook, "hook %s set; try it: varve hook test %s".formatted(name, name));
     }
   }

@@ -240,7 +240,7 @@ final class RepoGroup {
       if (certificates == null) {
         return null;
       }
-      return certificates.toString().equals("none") ? "none" : SecretFile.read(certificates);
+      return certificates.toString().equals("none") ? "none" : TextFile.read(certificates);
     }
 
     /// Like restic, it ignores the white space around a password in a file.
@@ -248,7 +248,7 @@ final class RepoGroup {
       String named = terminal.variable("RESTIC_PASSWORD_FILE");
       Path file = passwordFile != null ? passwordFile : named.isEmpty() ? null : Path.of(named);
       if (file != null) {
-        return SecretFile.password(file);
+        return TextFile.password(file);
       }
       String password = terminal.variable("RESTIC_PASSWORD");
       // Java replaces the bytes that the locale cannot decode, and restic does not.
@@ -264,7 +264,7 @@ final class RepoGroup {
 
     private @Nullable String credentials(Terminal terminal, boolean remote) throws IOException {
       if (credentialsFile != null) {
-        return SecretFile.read(credentialsFile);
+        return TextFile.read(credentialsFile);
       }
       return !remote || terminal.variable("AWS_ACCESS_KEY_ID").isEmpty()
           ? null

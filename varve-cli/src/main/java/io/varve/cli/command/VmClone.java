@@ -17,11 +17,6 @@ import io.varve.cli.text.Table.Column;
 import io.varve.engine.text.Count;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -78,7 +73,6 @@ import picocli.CommandLine.Parameters;
             + " writable disks outside pools, are dropped. The output lists these changes. For"
             + " plain QEMU, it lists the options to start the clone with.")
 final class VmClone extends Action {
-  private static final int MAX_FILE = 1 << 20;
 
   @Parameters(index = "0", paramLabel = "VM[,VM...][@SNAP]")
   String source = "";
@@ -159,9 +153,9 @@ final class VmClone extends Action {
             .targetPool(pool)
             .count(count)
             .continueSeries(continueSeries)
-            .userData(userData == null ? null : read(userData))
+            .userData(userData == null ? null : TextFile.read(userData))
             .sshKeys(keys())
-            .networkConfig(networkConfig == null ? null : read(networkConfig))
+            .networkConfig(networkConfig == null ? null : TextFile.read(networkConfig))
             .firstAddress(firstAddress)
             .sysprep(sysprep)
             .start(startClones);
@@ -250,7 +244,7 @@ final class VmClone extends Action {
   private @Nullable String keys() throws IOException {
     List<String> texts = new ArrayList<>();
     for (Path file : sshKeys) {
-      texts.add(read(file));
+      texts.add(TextFile.read(file));
       // It must not even be sent to a server.
       if (texts.getLast().contains("PRIVATE KEY")) {
         throw new UsageException(
@@ -258,27 +252,6 @@ final class VmClone extends Action {
       }
     }
     return texts.isEmpty() ? null : String.join("\n", texts);
-  }
-
-  /// Reads UTF-8, or UTF-16 with a byte order mark, which PowerShell writes.
-  private static String read(Path file) throws IOException {
-    if (Files.isDirectory(file)) {
-      throw new UsageException(file + " is a directory", "give a file");
-    }
-    try (InputStream in = Files.newInputStream(file)) {
-      byte[] bytes = in.readNBytes(MAX_FILE);
-      if (bytes.length == MAX_FILE) {
-        throw new UsageException(file + " is too large", "put large files into the template");
-      }
-      boolean wide = bytes.length > 0 && Byte.toUnsignedInt(bytes[0]) >= 0xfe;
-      return (wide ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
-          .newDecoder()
-          .decode(ByteBuffer.wrap(bytes))
-          .toString()
-          .replaceFirst("^\\x{feff}", "");
-    } catch (CharacterCodingException _) {
-      throw new UsageException(file + " is not a text file", "save it uncompressed, as UTF-8");
-    }
   }
 
   private List<String> lines(Session session, String origin, ClonedVm clone) {
