@@ -77,9 +77,7 @@ public enum FileContent {
   /// The text of a VM's configuration, in the encoding that it declares.
   public static String textOf(Storage configuration) throws IOException {
     int length = (int) Math.min(LONGEST_TEXT, configuration.size());
-    byte[] bytes = TarEntries.read(configuration, 0, length);
-    String text = DeclaredText.ofXml(bytes);
-    return text.contains("<VirtualBox ") ? text : DeclaredText.ofVmware(bytes);
+    return DeclaredText.decode(TarEntries.read(configuration, 0, length));
   }
 
   private record Mark(FileContent content, int offset, byte[] bytes) {
@@ -168,7 +166,7 @@ public enum FileContent {
   }
 
   private static FileContent ofText(byte[] start) {
-    String text = DeclaredText.ofVmware(start);
+    String text = DeclaredText.decode(start);
     int end = text.indexOf('\0');
     // Editors add byte-order marks and whitespace, which defeat both QEMU's probe and ours.
     String written = end < 0 ? text : text.substring(0, end);

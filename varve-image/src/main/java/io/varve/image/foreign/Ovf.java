@@ -4,7 +4,9 @@ package io.varve.image.foreign;
 import io.varve.image.CorruptImageException;
 import io.varve.image.storage.Storage;
 import io.varve.image.words.ShellWord;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.StringReader;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -12,24 +14,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import javax.xml.parsers.ParserConfigurationException;
+import javax.xml.parsers.SAXParserFactory;
 import org.jspecify.annotations.Nullable;
+import org.xml.sax.Attributes;
+import org.xml.sax.InputSource;
+import org.xml.sax.SAXException;
+import org.xml.sax.SAXParseException;
+import org.xml.sax.helpers.DefaultHandler;
 
-/// Lists the disks in an OVF descriptor, and locates them in an OVA. Only the attributes of `File`
-/// and `Disk` elements are parsed, so the XML cannot include external files.
+/// Lists the disks in an OVF descriptor, and locates them in an OVA.
 public final class Ovf {
   private static final long LONGEST = 16 << 20;
   private static final int MAX_DISKS = 1024;
-
-  // No pattern may search the rest of the text from many starts, which takes quadratic time.
-  private static final Pattern COMMENT = Pattern.compile("<!--.*?(?:-->|\\z)", Pattern.DOTALL);
-  private static final Pattern ELEMENT = Pattern.compile("<(?:[\\w.-]+:)?(File|Disk)\\s([^<>]*)>");
-  private static final Pattern ATTRIBUTE =
-      Pattern.compile("(?<![\\w.-])([\\w.-]++)\\s*=\\s*(?:\"([^\"]*)\"|'([^']*)')");
-
-  private static final Pattern NUMBERED = Pattern.compile("&#(?:x(\\p{XDigit}{1,6})|(\\d{1,7}));");
 
   private Ovf() {}
 
@@ -113,24 +110,57 @@ public final class Ovf {
     if (length > LONGEST) {
       throw new CorruptImageException(file.name() + ": the description has " + length + " bytes");
     }
-    List<Disk> disks = disks(DeclaredText.ofXml(TarEntries.read(file, at, (int) length)));
-    if (disks.size() > MAX_DISKS) {
+    byte[] bytes = TarEntries.read(file, at, (int) length);
+    // PowerShell converts a file to UTF-16 without changing its declaration.
+    InputSource xml =
+        DeclaredText.isWide(bytes)
+            ? new InputSource(new StringReader(DeclaredText.decode(bytes)))
+            : new InputSource(new ByteArrayInputStream(bytes));
+    DiskList list = new DiskList();
+    try {
+      SAXParserFactory factory = SAXParserFactory.newDefaultInstance();
+      // Without a DTD, the XML can neither include other files nor expand entities.
+      factory.setFeature("http://apache.org/xml/features/disallow-doctype-decl", true);
+      factory.newSAXParser().parse(xml, list);
+    } catch (SAXException | IOException e) {
+      String line =
+          e instanceof SAXParseException syntax ? " in line " + syntax.getLineNumber() : "";
       throw new CorruptImageException(
-          "%s: the description lists more than %d disks".formatted(file.name(), MAX_DISKS));
+          "%s: the description is invalid%s: %s".formatted(file.name(), line, e.getMessage()), e);
+    } catch (ParserConfigurationException e) {
+      throw new IllegalStateException(e);
     }
-    return disks;
+    return list.disks;
   }
 
-  static List<Disk> disks(String xml) {
-    Map<String, Map<String, String>> files = new HashMap<>();
-    List<Disk> disks = new ArrayList<>();
-    Matcher elements = ELEMENT.matcher(COMMENT.matcher(xml).replaceAll(""));
-    while (disks.size() <= MAX_DISKS && elements.find()) {
-      Map<String, String> values = attributes(elements.group(2));
-      if (elements.group(1).equals("File")) {
-        files.put(values.getOrDefault("id", ""), values);
-        continue;
+  /// Ignores namespaces, which differ between the versions of OVF.
+  private static final class DiskList extends DefaultHandler {
+    private final Map<String, Map<String, String>> files = new HashMap<>();
+    private final List<Disk> disks = new ArrayList<>();
+
+    @Override
+    public void startElement(String uri, String local, String name, Attributes attributes)
+        throws SAXException {
+      Map<String, String> values = new HashMap<>();
+      for (int i = 0; i < attributes.getLength(); i++) {
+        values.put(withoutPrefix(attributes.getQName(i)), attributes.getValue(i));
       }
+      switch (withoutPrefix(name)) {
+        case "File" -> files.put(values.getOrDefault("id", ""), values);
+        case "Disk" -> {
+          // A vendor's section may have an element of this name, without attributes.
+          if (!values.isEmpty()) {
+            disks.add(disk(values));
+          }
+        }
+        default -> {}
+      }
+      if (disks.size() > MAX_DISKS) {
+        throw new SAXException("it lists more than " + MAX_DISKS + " disks");
+      }
+    }
+
+    private Disk disk(Map<String, String> values) {
       String reference = values.getOrDefault("fileRef", "");
       // A disk without a reference is empty. An unresolved reference must be reported as missing
       // instead.
@@ -142,38 +172,12 @@ public final class Ovf {
                   + values.getOrDefault("capacityAllocationUnits", "bytes"))
               .strip();
       String compression = file.getOrDefault("compression", "");
-      disks.add(
-          new Disk(
-              file.get("href"), compression.equals("identity") ? "" : compression, capacity, 0, 0));
+      return new Disk(
+          file.get("href"), compression.equals("identity") ? "" : compression, capacity, 0, 0);
     }
-    return disks;
-  }
 
-  private static Map<String, String> attributes(String text) {
-    Map<String, String> values = new HashMap<>();
-    Matcher matcher = ATTRIBUTE.matcher(text);
-    while (matcher.find()) {
-      String value = matcher.group(2) == null ? matcher.group(3) : matcher.group(2);
-      values.put(matcher.group(1), plain(value));
+    private static String withoutPrefix(String name) {
+      return name.substring(name.indexOf(':') + 1);
     }
-    return values;
-  }
-
-  /// Decodes a numeric character reference, or returns it unchanged if it is invalid.
-  private static String numbered(MatchResult found) {
-    String hex = found.group(1);
-    int character = hex == null ? Integer.parseInt(found.group(2)) : Integer.parseInt(hex, 16);
-    return Character.isValidCodePoint(character) ? Character.toString(character) : found.group();
-  }
-
-  private static String plain(String value) {
-    return NUMBERED
-        .matcher(value)
-        .replaceAll(found -> Matcher.quoteReplacement(numbered(found)))
-        .replace("&lt;", "<")
-        .replace("&gt;", ">")
-        .replace("&quot;", "\"")
-        .replace("&apos;", "'")
-        .replace("&amp;", "&");
   }
 }

@@ -44,7 +44,7 @@ final class VmdkDescriptor {
 
   /// Reads the descriptor at a file offset, up to the first NUL.
   static VmdkDescriptor read(Storage file, long at) throws IOException {
-    return new VmdkDescriptor(DeclaredText.ofVmware(bytes(file, at, MOST_BYTES)));
+    return new VmdkDescriptor(DeclaredText.decode(bytes(file, at, MOST_BYTES)));
   }
 
   private static byte[] bytes(Storage file, long at, int most) throws IOException {
@@ -79,7 +79,7 @@ final class VmdkDescriptor {
 
   /// The part of the text in which QEMU looks for identifiers and the parent.
   static VmdkDescriptor head(Storage file, long at) throws IOException {
-    return new VmdkDescriptor(DeclaredText.ofVmware(bytes(file, at, HEAD_BYTES)));
+    return new VmdkDescriptor(DeclaredText.decode(bytes(file, at, HEAD_BYTES)));
   }
 
   /// The value of `NAME="value"`, or null if it is missing or too long.

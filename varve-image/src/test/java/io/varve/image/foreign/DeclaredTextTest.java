@@ -2,6 +2,7 @@
 package io.varve.image.foreign;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.image.storage.internal.MemoryStorage;
 import java.io.IOException;
@@ -36,11 +37,29 @@ class DeclaredTextTest {
   }
 
   @Test
-  void anOvfMayNumberItsCharacters() {
-    assertThat(
-            Ovf.disks("<File id='f' href='B&#252;r&#x6F; &#9999999;$1.vmdk'/><Disk fileRef='f'/>"))
+  void anOvfMayEscapeItsCharacters() throws IOException {
+    String xml = "<E><File id='f' href='B&#252;r&#x6F; &amp;>.vmdk'/><Disk fileRef='f'/></E>";
+
+    assertThat(Ovf.ofDescription(file(xml, StandardCharsets.UTF_8)))
         .extracting(Ovf.Disk::file)
-        .containsExactly("Büro &#9999999;$1.vmdk");
+        .containsExactly("Büro &>.vmdk");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"UTF-8", "UTF-16LE"})
+  void aByteOrderMarkOverridesTheDeclaration(String encoding) throws IOException {
+    String xml = "\uFEFF<?xml version='1.0' encoding='UTF-8'?>\r\n<Disk fileRef='Büro'/>";
+
+    assertThat(Ovf.ofDescription(file(xml, Charset.forName(encoding))))
+        .extracting(Ovf.Disk::file)
+        .containsExactly("Büro");
+  }
+
+  @Test
+  void anOvfInAnUndeclaredEncodingIsRefused() {
+    assertThatThrownBy(() -> Ovf.ofDescription(file("<Disk fileRef='Büro'/>", WESTERN)))
+        .hasMessageContaining("the description is invalid in line 1")
+        .hasMessageContaining("UTF-8");
   }
 
   @Test

@@ -41,21 +41,23 @@ class HostileImagesTest {
   }
 
   @Test
-  void readsADescriptorWithUnclosedComments() throws IOException {
-    assertThat(Ovf.ofDescription(text("<Disk />" + "<!--".repeat(1 << 18)))).hasSize(1);
-  }
-
-  @Test
-  void readsADescriptorWithALongWordInAnElement() throws IOException {
-    assertThat(Ovf.ofDescription(text("<Disk " + "a".repeat(1 << 20) + " capacity='7'>")))
-        .extracting(Ovf.Disk::capacity)
-        .containsExactly("7 bytes");
+  void refusesAMalformedDescriptorOrOneWithADtd() {
+    for (String xml :
+        List.of(
+            "<Disk />" + "<!--".repeat(1 << 18),
+            "<Disk " + "a".repeat(1 << 20) + " capacity='7'>",
+            "<?xml version='1.0' encoding='none'?><Disk/>",
+            "<!DOCTYPE Disk [<!ENTITY a '7'>]><Disk capacity='&a;'/>")) {
+      assertThatThrownBy(() -> Ovf.ofDescription(text(xml)))
+          .isInstanceOf(CorruptImageException.class);
+    }
   }
 
   @Test
   void refusesADescriptorWithThousandsOfDisks() {
-    assertThatThrownBy(() -> Ovf.ofDescription(text("<Disk >".repeat(2000))))
-        .isInstanceOf(CorruptImageException.class);
+    assertThatThrownBy(() -> Ovf.ofDescription(text("<E>" + "<Disk a=''/>".repeat(2000) + "</E>")))
+        .isInstanceOf(CorruptImageException.class)
+        .hasMessageContaining("more than 1024 disks");
   }
 
   @Test

@@ -12,8 +12,6 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /// A VM's configuration is refused with the names of its disks, whatever it contains.
 @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -29,10 +27,9 @@ class ImportSourceTest {
             e -> assertThat(e.code()).isEqualTo(ProblemCode.IMPORT_REFUSED));
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"a&#0;", "a%00"})
-  void aDiskWhoseNameIsNoPath(String name) throws IOException {
-    assertRefused("<Envelope><File id='f' href='" + name + "'/><Disk fileRef='f'/>");
+  @Test
+  void aDiskWhoseNameIsNoPath() throws IOException {
+    assertRefused("<Envelope><File id='f' href='a%00'/><Disk fileRef='f'/></Envelope>");
   }
 
   @Test
