@@ -77,7 +77,9 @@ public final class Console {
   /// `System.console()` would load a line editor to find out.
   private static boolean isTerminal(int descriptor) {
     try {
-      String target = Files.readSymbolicLink(Path.of("/proc/self/fd/" + descriptor)).toString();
+      // Not with +: the training does not come here, so each start would link that call site.
+      Path link = Path.of("/proc/self/fd", Integer.toString(descriptor));
+      String target = Files.readSymbolicLink(link).toString();
       return target.startsWith("/dev/pts/") || target.startsWith("/dev/tty");
     } catch (IOException | UnsupportedOperationException _) {
       return false;
