@@ -118,6 +118,8 @@
               <arguments>
                 <argument>${project.build.directory}/varve/lib/picocli-${picocli.version}.jar</argument>
                 <argument>${project.build.directory}/varve/lib/bcprov-jdk18on-${bouncycastle.version}.jar</argument>
+                <argument>${project.build.directory}/varve/lib/bcpkix-jdk18on-${bouncycastle.version}.jar</argument>
+                <argument>${project.build.directory}/varve/lib/bcutil-jdk18on-${bouncycastle.version}.jar</argument>
               </arguments>
             </configuration>
           </execution>

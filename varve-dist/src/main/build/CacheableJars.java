@@ -25,8 +25,8 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import java.util.zip.ZipOutputStream;
 
-/// Rewrites two jars that the JVM would otherwise exclude from its start-up cache, and verify at
-/// each start. The first has class files older than version 50, and the second is signed.
+/// Rewrites jars that the JVM would otherwise exclude from its start-up cache, and verify at each
+/// start. The first has class files older than version 50, and the others are signed.
 final class CacheableJars {
   private static final int CACHED_FROM = 50;
   private static final int VERSION = 52;
@@ -36,7 +36,9 @@ final class CacheableJars {
 
   public static void main(String[] arguments) throws IOException {
     upgradeClasses(Path.of(arguments[0]));
-    removeSignature(Path.of(arguments[1]));
+    for (int i = 1; i < arguments.length; i++) {
+      removeSignature(Path.of(arguments[i]));
+    }
   }
 
   /// Only a JCE provider needs its signature, and Varve registers none.
