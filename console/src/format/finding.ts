@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { Schemas } from "../api/client";
-import { LAYER_PATH } from "./message";
 import { repositoryOf } from "./place";
 import { sentence } from "./units";
 
@@ -39,8 +38,7 @@ export function findingTitle({ code, destination }: Schemas["AttentionItem"]): s
   return (isBackup && BACKUP_TITLES[code]) || (TITLES[code] ?? sentence(code));
 }
 
-/** True if a warning is about a layer that a finding has reported. */
-export function repeats(warning: string, findings: Schemas["AttentionItem"][]): boolean {
-  const layer = LAYER_PATH.exec(warning)?.[1];
-  return layer !== undefined && findings.some((each) => each.message.includes(layer));
+/** True if a disk is damaged. The warnings about its files then only repeat that finding. */
+export function hasDamagedDisk(findings: Schemas["AttentionItem"][]): boolean {
+  return findings.some(({ code }) => code === "disk-damaged");
 }

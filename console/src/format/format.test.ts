@@ -70,7 +70,7 @@ test("settings, places and layers are shown in words, except in a command", () =
     "It is in repository usb. Run varve vm restore repo::usb/web",
   );
   expect(brief("/srv/main/layers/0a1b2c3d-11aa-4bcd.qcow2 is missing")).toEqual([
-    "The layer file 0a1b2c3d is missing",
+    "0a1b2c3d….qcow2 is missing",
   ]);
 });
 

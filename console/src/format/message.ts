@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Formats the server's text for a page. It recognizes only names that the manual promises: commands,
+// options, fields and paths. Decisions use codes, never this text.
 import { sentence, timestamp } from "./units";
 
 /** The label of the form field for a field of a request, if the form has one. */
@@ -45,8 +47,7 @@ export function plainTerms(text: string, labels: Labels = () => undefined): stri
 }
 
 /** The file of a layer, with the first digits of its ID. */
-export const LAYER_PATH =
-  /(?:(?:its |the )?(?:layer|file) )?'?\/\S*\/layers\/([\da-f]{8})[\w-]*\.qcow2'?/;
+export const LAYER_PATH = /\/\S*\/layers\/([\da-f]{8})[\w-]*\.qcow2/;
 
 /** Only the options whose field has another name. */
 const OPTION_LABELS: Record<string, string> = {
@@ -68,14 +69,15 @@ const COMMAND =
  * and the commands are unchanged.
  */
 export function brief(text: string): string[] {
-  return text.split(COMMAND).map((part, index) =>
-    index % 2 === 1
-      ? part.replace(/^'(.*)'$/, "$1")
-      : part
-          .replace(OPTION, (_, name: string) => `“${OPTION_LABELS[name] ?? sentence(name)}”`)
-          .replace(new RegExp(LAYER_PATH, "gi"), "the layer file $1")
-          .replace(/^the (?=layer file )/, "The "),
-  );
+  return text
+    .split(COMMAND)
+    .map((part, index) =>
+      index % 2 === 1
+        ? part.replace(/^'(.*)'$/, "$1")
+        : part
+            .replace(OPTION, (_, name: string) => `“${OPTION_LABELS[name] ?? sentence(name)}”`)
+            .replace(new RegExp(LAYER_PATH, "g"), "$1….qcow2"),
+    );
 }
 
 /** Like `message`, with local times. Not for a fix, whose command may contain a time. */

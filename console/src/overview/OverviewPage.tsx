@@ -5,7 +5,7 @@ import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { overviewQuery } from "../api/queries";
 import { clusterQuery } from "../cluster/queries";
-import { repeats } from "../format/finding";
+import { hasDamagedDisk } from "../format/finding";
 import { message } from "../format/message";
 import { count } from "../format/units";
 import { BackUpHostDialog } from "../host/BackUpHostDialog";
@@ -19,6 +19,7 @@ import { AdoptVmDialog } from "../relocate/relocateDialogs";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
+import { Details } from "../ui/Details";
 import { Card, PageTitle } from "../ui/page";
 import { Loaded, Note, Warnings } from "../ui/states";
 import { Attention } from "./Attention";
@@ -140,9 +141,13 @@ export function OverviewPage() {
             {overview.verdict && (rows.length > 0 || overview.verdict.level === "problem") && (
               <VerdictBanner verdict={overview.verdict} />
             )}
-            <Warnings
-              of={overview.warnings?.filter((each) => !repeats(each, overview.attention))}
-            />
+            {hasDamagedDisk(overview.attention) && overview.warnings?.length ? (
+              <Details label="Warnings">
+                <Warnings of={overview.warnings} />
+              </Details>
+            ) : (
+              <Warnings of={overview.warnings} />
+            )}
             {isEmpty && <FirstSteps inCluster={inCluster} hasPool={overview.pools.length > 0} />}
             {overview.attention.length > 0 && <Attention items={overview.attention} />}
             {rules.error && !query.error && (

@@ -3,7 +3,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { poolsOf } from "../api/address";
 import { vmQuery } from "../api/queries";
-import { repeats } from "../format/finding";
+import { hasDamagedDisk } from "../format/finding";
 import { problemText } from "../format/message";
 import { count } from "../format/units";
 import { Attention } from "../overview/Attention";
@@ -29,7 +29,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
   const disk = disks.find((each) => each === params.get("disk")) ?? disks[0];
   const findings = status.data?.attention ?? [];
   const recorded = status.data?.row?.disks ?? disks;
-  const excluded = vm?.excluded.filter(({ source }) => !repeats(source, findings)) ?? [];
+  const excluded = vm && !hasDamagedDisk(findings) ? vm.excluded : [];
   const troubled =
     vm &&
     ["off", "unreachable"].includes(vm.status) &&
