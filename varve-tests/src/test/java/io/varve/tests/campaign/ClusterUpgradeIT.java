@@ -74,7 +74,7 @@ class ClusterUpgradeIT {
     run(1, "virsh start " + Guest.VM);
     guest.awaitWriting(1);
     run(1, "varve pool create vault /mnt/pool/vault --shared");
-    run(1, "varve disk send vm:shop vault --follow");
+    run(1, "varve replica send vm:shop vault --follow");
     run(1, "varve hook set mark --on before-snapshot --command 'touch ran'");
   }
 
