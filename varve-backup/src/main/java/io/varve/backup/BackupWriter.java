@@ -111,7 +111,10 @@ final class BackupWriter {
     }
     ReplicaSnapshot snapshot = source.disks().getFirst().snapshot();
     Manifest earlier = earlierOfSnapshot();
-    boolean automatic = earlier == null ? snapshot.automatic() : earlier.automatic();
+    boolean automatic =
+        earlier == null
+            ? snapshot.automatic()
+            : earlier.automatic() && earlier.snapshot().equals(snapshot.name());
     boolean scheduled =
         earlier == null
             ? automatic && Schedule.isSnapshotName(snapshot.name())

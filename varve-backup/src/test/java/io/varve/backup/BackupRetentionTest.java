@@ -271,6 +271,17 @@ class BackupRetentionTest {
   }
 
   @Test
+  void aRenamedSnapshotIsNoLongerAutomatic() {
+    assertThat(backUp("copy-1").backup().manifest().automatic()).isTrue();
+    ReplicaSnapshot old = history.removeLast();
+    history.add(
+        new ReplicaSnapshot(
+            old.id(), old.id(), "mine", null, old.created(), 512, "", false, List.of()));
+
+    assertThat(backUp("mine").backup().manifest().automatic()).isFalse();
+  }
+
+  @Test
   void aBackupOfARevertedStateStaysAndDisplacesNoNewerState() throws IOException {
     source("old");
     backUp("new", "1");

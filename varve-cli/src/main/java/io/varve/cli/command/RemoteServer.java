@@ -8,7 +8,7 @@ import io.varve.api.system.SystemRequest;
 import io.varve.api.system.Version;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
-import io.varve.ops.system.PeerVersions;
+import io.varve.ops.PeerVersions;
 import io.varve.server.remote.ApiClient;
 import io.varve.server.tls.Fingerprint;
 import io.varve.server.tls.ServerTrust;

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import javax.xml.parsers.ParserConfigurationException;
+import javax.xml.parsers.SAXParser;
 import javax.xml.parsers.SAXParserFactory;
 import org.jspecify.annotations.Nullable;
 import org.xml.sax.Attributes;
@@ -50,7 +51,7 @@ public final class Ovf {
       if (isDescription(name)) {
         TarEntries.Entry at = whole(ova, name, each.getValue());
         String folder = name.substring(0, name.lastIndexOf('/') + 1);
-        return placed(ova, read(ova, at.offset(), at.length()), folder, entries);
+        return placed(ova, read(ova, at.offset(), at.length(), unpack(ova)), folder, entries);
       }
     }
     throw new CorruptImageException(ova.name() + ": the archive has no description (.ovf)");
@@ -73,7 +74,7 @@ public final class Ovf {
 
   /// The disks of a standalone OVF descriptor.
   public static List<Disk> ofDescription(Storage ovf) throws IOException {
-    return read(ovf, 0, ovf.size());
+    return read(ovf, 0, ovf.size(), "Import each of its disks by the name of its file");
   }
 
   private static List<Disk> placed(
@@ -88,8 +89,7 @@ public final class Ovf {
       TarEntries.Entry at = name == null ? new TarEntries.Entry(0, 0) : entries.get(folder + name);
       if (at == null) {
         throw new CorruptImageException(
-            "%s: the file '%s' of a disk is missing. Unpack it, and import each disk: tar -xf %s"
-                .formatted(ova.name(), name, ShellWord.of(ova.name())));
+            "%s: the file '%s' of a disk is missing. %s".formatted(ova.name(), name, unpack(ova)));
       }
       whole(ova, String.valueOf(name), at);
       placed.add(new Disk(name, disk.compression, disk.capacity, at.offset(), at.length()));
@@ -106,7 +106,13 @@ public final class Ovf {
     }
   }
 
-  private static List<Disk> read(Storage file, long at, long length) throws IOException {
+  private static String unpack(Storage ova) {
+    return "Unpack it, and import each disk: tar -xf " + ShellWord.of(ova.name());
+  }
+
+  /// @param cure for a descriptor that cannot be parsed
+  private static List<Disk> read(Storage file, long at, long length, String cure)
+      throws IOException {
     if (length > LONGEST) {
       throw new CorruptImageException(file.name() + ": the description has " + length + " bytes");
     }
@@ -121,12 +127,17 @@ public final class Ovf {
       SAXParserFactory factory = SAXParserFactory.newDefaultInstance();
       // Without a DTD, the XML can neither include other files nor expand entities.
       factory.setFeature("http://apache.org/xml/features/disallow-doctype-decl", true);
-      factory.newSAXParser().parse(xml, list);
+      SAXParser parser = factory.newSAXParser();
+      // These limits also count escapes such as &lt;, which cannot expand.
+      parser.setProperty("jdk.xml.maxGeneralEntitySizeLimit", 0);
+      parser.setProperty("jdk.xml.totalEntitySizeLimit", 0);
+      parser.parse(xml, list);
     } catch (SAXException | IOException e) {
       String line =
           e instanceof SAXParseException syntax ? " in line " + syntax.getLineNumber() : "";
+      String reason = String.valueOf(e.getMessage()).replaceFirst("[.]$", "");
       throw new CorruptImageException(
-          "%s: the description is invalid%s: %s".formatted(file.name(), line, e.getMessage()), e);
+          "%s: the description is invalid%s: %s. %s".formatted(file.name(), line, reason, cure), e);
     } catch (ParserConfigurationException e) {
       throw new IllegalStateException(e);
     }

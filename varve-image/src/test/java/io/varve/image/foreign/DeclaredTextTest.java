@@ -45,6 +45,13 @@ class DeclaredTextTest {
         .containsExactly("Büro &>.vmdk");
   }
 
+  @Test
+  void anOvfMayHaveALongEscapedLicence() throws IOException {
+    String xml = "<E><License>" + "&lt;".repeat(200_000) + "</License><Disk fileRef='f'/></E>";
+
+    assertThat(Ovf.ofDescription(file(xml, StandardCharsets.UTF_8))).hasSize(1);
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"UTF-8", "UTF-16LE"})
   void aByteOrderMarkOverridesTheDeclaration(String encoding) throws IOException {
@@ -59,7 +66,8 @@ class DeclaredTextTest {
   void anOvfInAnUndeclaredEncodingIsRefused() {
     assertThatThrownBy(() -> Ovf.ofDescription(file("<Disk fileRef='Büro'/>", WESTERN)))
         .hasMessageContaining("the description is invalid in line 1")
-        .hasMessageContaining("UTF-8");
+        .hasMessageContaining("UTF-8")
+        .hasMessageEndingWith(". Import each of its disks by the name of its file");
   }
 
   @Test

@@ -19,8 +19,11 @@ record HookPattern(@Nullable Kind kind, String name) {
     if (text == null) {
       return new HookPattern(null, "*");
     }
-    ScheduleSubject named = ScheduleSubject.parse(text).orElse(null);
-
+    // Stored hooks may have a space for the colon, as in `VM web`.
+    ScheduleSubject named =
+        ScheduleSubject.parse(text)
+            .or(() -> ScheduleSubject.parse(text.replaceFirst(" ", ":")))
+            .orElse(null);
     if (named != null) {
       return new HookPattern(named.kind(), named.name());
     }

@@ -254,7 +254,15 @@ class HooksTest {
 
   @Test
   void patternsAreSpelledLikeSubjectsAndOneThatMatchesNothingIsReported() {
-    List<String> patterns = List.of("disk:shop", "disk:main/s*", "pool:main", "main/", "vm:shop");
+    List<String> patterns =
+        List.of(
+            "disk:shop",
+            "disk:main/s*",
+            "pool:main",
+            "main/",
+            "vm:shop",
+            "disk main/shop",
+            "pool main");
     for (int i = 0; i < patterns.size(); i++) {
       bed.call(
           HookOperations.SET,
@@ -274,7 +282,7 @@ class HooksTest {
               null));
     }
     assertThat(upkeepIn(Duration.ZERO)).singleElement().asString().contains("h4");
-    assertThat(log).hasContent("0123");
+    assertThat(log).hasContent("012356");
   }
 
   @Test

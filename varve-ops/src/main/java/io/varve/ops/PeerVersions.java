@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.system;
+package io.varve.ops;
 
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
