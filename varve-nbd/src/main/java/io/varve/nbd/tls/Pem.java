@@ -56,7 +56,7 @@ public record Pem(String name, String text) {
       throw new GeneralSecurityException(name + ": malformed certificate: " + e.getMessage(), e);
     }
     if (all.isEmpty()) {
-      throw missing("certificate");
+      throw missing("certificate", "x509");
     }
     return all;
   }
@@ -83,7 +83,7 @@ public record Pem(String name, String text) {
     } catch (IOException | IllegalArgumentException | IllegalStateException e) {
       throw new GeneralSecurityException(name + ": malformed key: " + e.getMessage(), e);
     }
-    throw missing("private key");
+    throw missing("private key", "pkey");
   }
 
   /// A store with these trust anchors.
@@ -114,15 +114,16 @@ public record Pem(String name, String text) {
     return store;
   }
 
-  /// The library skips a block that does not start a line, as after a byte order mark.
+  /// The library needs each delimiter on its own line, without indentation or a byte order mark.
   private StringReader reader() {
-    return new StringReader(text.replace("-----BEGIN ", "\n-----BEGIN "));
+    return new StringReader(text.replaceAll("-----(BEGIN|END) [A-Z0-9 ]++-----", "\n$0\n"));
   }
 
-  private GeneralSecurityException missing(String what) {
+  private GeneralSecurityException missing(String what, String command) {
     return new GeneralSecurityException(
         text.indexOf(0) >= 0
-            ? name + ": the file is binary or UTF-16; save it as PEM text in UTF-8"
+            ? "%s: the file is binary or UTF-16; save it in UTF-8, or convert DER with: openssl %s -inform der -in OLD -out NEW"
+                .formatted(name, command)
             : name + ": no " + what + " found");
   }
 

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
@@ -61,6 +62,16 @@ class PemTest {
     assertThat(Pem.read(file).key().getAlgorithm()).isEqualTo("EdDSA");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"\n    ", " ", ""})
+  void readsIndentedAndJoinedLines(String separator) throws Exception {
+    String text = certificate() + Files.readString(folder.resolve("key"));
+    Pem pem = new Pem("all", text.replace("\n", separator));
+
+    assertThat(pem.certificates()).hasSize(1);
+    assertThat(pem.key().getAlgorithm()).isEqualTo("EdDSA");
+  }
+
   @Test
   void ignoresTheEncodingOfComments() throws Exception {
     Path file = Files.writeString(folder.resolve("ca"), "# Büro\n" + certificate(), ISO_8859_1);
@@ -77,6 +88,17 @@ class PemTest {
       assertThatThrownBy(Pem.read(folder.resolve(name))::certificates)
           .hasMessageContaining(name + ": the file is binary or UTF-16");
     }
+  }
+
+  @Test
+  void theFixForDerWorks() throws Exception {
+    certificate();
+    openssl("req -x509 -key key -subj /CN=a -outform der -out OLD");
+    Pem der = Pem.read(folder.resolve("OLD"));
+
+    openssl(catchThrowable(der::certificates).getMessage().replaceFirst(".*: openssl ", ""));
+
+    assertThat(Pem.read(folder.resolve("NEW")).certificates()).hasSize(1);
   }
 
   @ParameterizedTest

@@ -17,7 +17,8 @@ import picocli.CommandLine.Model.PositionalParamSpec;
 
 /// The help of all commands, with a page for each top-level command.
 final class CommandPages {
-  private static final Pattern CODE = Pattern.compile("`[^`]*`|(?<![\\w-])--[a-z][a-z0-9-]*");
+  private static final Pattern CODE =
+      Pattern.compile("`[^`]*`|restrict,command=\"[^\"]*\"|(?<![\\w-])--[a-z][a-z0-9-]*");
 
   private CommandPages() {}
 
