@@ -197,12 +197,15 @@ final class MappedDisk {
     }
   }
 
-  /// Merges a layer into the one above it, while the chain is open.
+  /// Merges a qcow2 layer into the one above it, while the chain is open.
   private void pullIntoNeighbour() throws IOException {
     if (files.size() < 3) {
       return;
     }
     int gone = random.nextInt(1, files.size());
+    if (files.get(gone).toString().endsWith(".raw")) {
+      return;
+    }
     Path into = files.get(gone - 1);
     story.add("pull " + files.get(gone).getFileName() + " into " + into.getFileName());
     byte[] before = all(chain);
