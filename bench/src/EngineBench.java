@@ -31,7 +31,7 @@ final class EngineBench implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     Path folder = Files.createTempDirectory(directory.toAbsolutePath(), "varve-bench-");
-    Path home = folder.resolve("home");
+    Path home = Files.createDirectory(folder.resolve("home"));
     Optional<Path> qemuImg = Tool.find("qemu-img", System.getenv("PATH")).map(Tool::program);
     try (Varve varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)))) {
       List<String> lines =
