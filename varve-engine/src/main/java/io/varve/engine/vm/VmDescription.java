@@ -5,6 +5,7 @@ import io.varve.engine.model.VmCloneChange;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 ///   them
 /// @param networks those of its stored definition
 /// @param withheld what a restore has left out of its stored definition, until the user decides
+/// @param noSnapshot the devices that its definition marks with `snapshot='no'`
 public record VmDescription(
     VmState state,
     @Nullable VmIdentity identity,
@@ -30,7 +32,8 @@ public record VmDescription(
     Map<String, Integer> countedLayers,
     Map<String, List<Path>> chains,
     List<VmNetwork> networks,
-    List<VmCloneChange> withheld) {
+    List<VmCloneChange> withheld,
+    Set<String> noSnapshot) {
   /// The storage devices of a stored definition that have no local file.
   public record StoredDevices(List<ServedDisk> served, List<NonFileDisk> others) {
     public static final StoredDevices NONE = new StoredDevices(List.of(), List.of());
@@ -62,7 +65,8 @@ public record VmDescription(
         countedLayers,
         chains,
         List.of(),
-        List.of());
+        List.of(),
+        Set.of());
   }
 
   public int countedLayers(VmDisk disk) {

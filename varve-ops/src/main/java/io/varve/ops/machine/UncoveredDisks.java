@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.machine;
 
-import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.StoredExclusions;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /// The disks of a VM that are in no pool, so that a restore would lack them. The home records those
@@ -23,26 +21,18 @@ import java.util.function.Predicate;
 public final class UncoveredDisks {
   private UncoveredDisks() {}
 
-  private static Optional<Path> file(OperationContext context, String vm) {
+  private static Optional<StoredExclusions> stored(OperationContext context, String vm) {
     return context
         .internals()
         .vmDirectory()
         .id(vm)
-        .map(id -> context.home().resolve("excluded").resolve(id.toString()));
+        .map(id -> new StoredExclusions(context.home(), id));
   }
 
-  /// A line has a device and its source.
   private static List<Mirrors.Exclusion> read(OperationContext context, String vm) {
-    Path file = file(context, vm).filter(Files::exists).orElse(null);
+    StoredExclusions stored = stored(context, vm).orElse(null);
     try {
-      return file == null
-          ? List.of()
-          : Files.readAllLines(file).stream()
-              .map(line -> line.split(" ", 2))
-              // An earlier release wrote the second kind for mirrors.
-              .filter(words -> words.length == 2 && !words[1].equals(Mirrors.EXCLUDED))
-              .map(words -> new Mirrors.Exclusion(words[0], words[1]))
-              .toList();
+      return stored == null ? List.of() : stored.read();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -75,20 +65,17 @@ public final class UncoveredDisks {
   public static void exclude(
       OperationContext context, String vm, List<String> devices, boolean replace)
       throws IOException {
-    Path file = devices.isEmpty() && !replace ? null : file(context, vm).orElse(null);
-    if (file == null) {
+    StoredExclusions stored =
+        devices.isEmpty() && !replace ? null : stored(context, vm).orElse(null);
+    if (stored == null) {
       return;
     }
-    Set<String> lines = new TreeSet<>();
-    if (!replace) {
-      read(context, vm).forEach(each -> lines.add(each.device() + " " + each.source() + "\n"));
-    }
+    List<Mirrors.Exclusion> all = new ArrayList<>(replace ? List.of() : stored.read());
     VmView view = context.internals().rollbacks().inspect(vm);
     view.excluded().stream()
         .filter(disk -> devices.contains(disk.device()))
-        .forEach(disk -> lines.add(disk.device() + " " + source(view, disk) + "\n"));
-    Files.createDirectories(context.home().resolve("excluded"));
-    AtomicFile.of(file).write(String.join("", lines));
+        .forEach(disk -> all.add(new Mirrors.Exclusion(disk.device(), source(view, disk))));
+    stored.write(all);
   }
 
   /// The files, block devices and network disks that the guest writes, and that were not excluded.

@@ -29,6 +29,11 @@ record DefinedDisk(Element element) {
         && !element.getAttribute("device").equals("cdrom");
   }
 
+  /// True if the guest writes to it, and it is to be left out of snapshots.
+  boolean isMarkedNoSnapshot() {
+    return writable() && element.getAttribute("snapshot").equals("no");
+  }
+
   boolean isRemovable() {
     return List.of("cdrom", "floppy").contains(element.getAttribute("device"));
   }

@@ -19,6 +19,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /// Reads the disks of a domain from its live, stored and saved definitions.
 record DomainDevices(Domain domain) {
@@ -81,11 +82,23 @@ record DomainDevices(Domain domain) {
             counted,
             chains,
             stored.map(HostNetworks::of).orElse(List.of()),
-            stored.isPresent() ? new WithheldDecision(domain).pending(stored.get()) : List.of());
+            stored.isPresent() ? new WithheldDecision(domain).pending(stored.get()) : List.of(),
+            noSnapshot(guest, stored.orElse(guest)));
     return new Reading(
         description,
         guest,
         stored.filter(it -> new WithheldRecord(it.root()).defersAutostart()).isPresent());
+  }
+
+  /// `virsh edit` changes only the stored definition, and its mark applies at once.
+  private static Set<String> noSnapshot(Definition guest, Definition stored) {
+    Map<String, DefinedDisk> disks = new HashMap<>();
+    guest.disks().forEach(disk -> disks.put(disk.device(), disk));
+    for (DefinedDisk next : stored.disks()) {
+      disks.merge(next.device(), next, (now, _) -> now.file().equals(next.file()) ? next : now);
+    }
+    disks.values().removeIf(disk -> !disk.isMarkedNoSnapshot());
+    return Set.copyOf(disks.keySet());
   }
 
   private Optional<Definition> stored() throws LibvirtException {

@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// @param unmanaged all other drives, including read-only ones
 /// @param devices its drives that have a path on this host; a served disk has its active layer
 /// @param exports the disks and snapshots that it gets from Varve's server
+/// @param leftOut see [#isLeftOut]
 public record Machine(
     String name,
     @Nullable UUID id,
@@ -42,7 +43,31 @@ public record Machine(
     List<MachineDisk> disks,
     List<ExcludedDisk> unmanaged,
     List<VmDisk> devices,
-    List<ServedDisk> exports) {
+    List<ServedDisk> exports,
+    Set<String> leftOut) {
+
+  /// A VM none of whose devices [#isLeftOut].
+  public Machine(
+      String name,
+      @Nullable UUID id,
+      String address,
+      VmState state,
+      @Nullable ManagedSave saved,
+      boolean defined,
+      List<MachineDisk> disks,
+      List<ExcludedDisk> unmanaged,
+      List<VmDisk> devices,
+      List<ServedDisk> exports) {
+    this(name, id, address, state, saved, defined, disks, unmanaged, devices, exports, Set.of());
+  }
+
+  /// True if the VM's stored exclusions have the disk on this device, or its definition marks it
+  /// with `snapshot='no'`. A snapshot need not cover it, and a revert leaves it attached and
+  /// unchanged. A marked disk may be in a pool, and part of a scheduled snapshot.
+  public boolean isLeftOut(String device) {
+    return leftOut.contains(device);
+  }
+
   public boolean runs() {
     return state != VmState.OFF;
   }
@@ -147,7 +172,7 @@ public record Machine(
 
   Machine with(VmState newState, List<MachineDisk> newDisks, List<ExcludedDisk> others) {
     return new Machine(
-        name, id, address, newState, saved, defined, newDisks, others, devices, exports);
+        name, id, address, newState, saved, defined, newDisks, others, devices, exports, leftOut);
   }
 
   /// The devices that were added, removed or assigned another disk since `before`.
@@ -181,7 +206,8 @@ public record Machine(
 
   Machine withId(@Nullable UUID assigned) {
     return new Machine(
-        name, assigned, address, state, saved, defined, disks, unmanaged, devices, exports);
+        name, assigned, address, state, saved, defined, disks, unmanaged, devices, exports,
+        leftOut);
   }
 
   /// @param what the data that the saved memory depends on, for the message

@@ -10,6 +10,7 @@ import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.StoredExclusions;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.ServedDisk;
@@ -27,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
 
 /// Builds a [Machine] from what its hypervisor reports. It writes nothing.
 record MachineReader(Context context, VmConnector connector, ServedFiles servedFiles) {
@@ -89,7 +91,32 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         List.copyOf(disks),
         List.copyOf(unmanaged),
         List.copyOf(devices),
-        List.copyOf(exports));
+        List.copyOf(exports),
+        leftOut(entry, vm, unmanaged));
+  }
+
+  /// See [Machine#isLeftOut].
+  private Set<String> leftOut(RegisteredVm entry, VmDescription vm, List<ExcludedDisk> unmanaged)
+      throws IOException {
+    UUID id = entry.vmId();
+    if (id == null || unmanaged.stream().noneMatch(ExcludedDisk::writable)) {
+      return vm.noSnapshot();
+    }
+    Map<String, String> sources = new HashMap<>();
+    unmanaged.forEach(disk -> sources.put(disk.device(), disk.source()));
+    vm.disks().forEach(disk -> sources.replace(disk.device(), disk.file().toString()));
+    List<Mirrors.Exclusion> stored = new StoredExclusions(context.config().home(), id).read();
+    sources
+        .entrySet()
+        .removeIf(disk ->
+            stored.stream().noneMatch(each -> each.matches(disk.getKey(), disk.getValue())));
+    return withMarked(sources.keySet(), vm);
+  }
+
+  private static Set<String> withMarked(Set<String> excluded, VmDescription vm) {
+    Set<String> all = new HashSet<>(excluded);
+    all.addAll(vm.noSnapshot());
+    return Set.copyOf(all);
   }
 
   /// The disks of this VM are the mirrors of its last pull, whichever devices it has now.
@@ -136,7 +163,8 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         List.copyOf(disks),
         List.copyOf(others),
         List.copyOf(devices),
-        List.of());
+        List.of(),
+        withMarked(excluded, vm));
   }
 
   /// Builds a VM that is off and has no stored definition from its recorded disks.
