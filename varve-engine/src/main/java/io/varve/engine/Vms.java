@@ -110,8 +110,8 @@ public interface Vms {
   /// Reports, for each disk, how much deleting a VM snapshot would free and move.
   Map<DiskAddress, DeletePreview> previewDelete(String name, String snapshot);
 
-  /// Deletes a snapshot from all disks of a VM that have it, together with the saved VM state. The
-  /// VM may be running.
+  /// Deletes a VM's snapshot from all its disks, including detached ones, together with the saved
+  /// VM state. The VM may be running.
   ///
   /// @param grace the undelete period; null for each pool's setting
   Map<DiskAddress, DeleteOutcome> delete(String name, String snapshot, @Nullable Duration grace);

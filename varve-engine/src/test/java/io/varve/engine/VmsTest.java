@@ -106,7 +106,8 @@ class VmsTest {
   @Test
   void tellsOfAVmThatIsOffWhatItHadLast() throws IOException {
     vm.close();
-    for (String snapshot : List.of("a@one", "b@one", "a@two")) {
+    bed.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
+    for (String snapshot : List.of("a@two", "b@two", "a@three")) {
       DiskAddress address = at(snapshot);
       bed.varve.snapshots().create(address.diskOnly(), address.snapshot(), SnapshotKindChoice.AUTO);
     }

@@ -65,6 +65,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmSchedules;
+import io.varve.engine.view.VmSnapshotEdits;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
@@ -302,6 +303,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public VmGroups groups() {
     return vm.groups;
+  }
+
+  @Override
+  public VmSnapshotEdits snapshotEdits() {
+    return vm.snapshotEdits;
   }
 
   @Override

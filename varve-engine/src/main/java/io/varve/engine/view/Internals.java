@@ -105,6 +105,8 @@ public interface Internals {
 
   VmGroups groups();
 
+  VmSnapshotEdits snapshotEdits();
+
   VmIntakes intakes();
 
   Mirrors mirrors();

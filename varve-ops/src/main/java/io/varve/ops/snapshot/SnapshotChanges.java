@@ -17,6 +17,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.view.VmSnapshotEdits;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -45,7 +46,7 @@ final class SnapshotChanges {
 
   static Snapshot rename(RenameSnapshot request, OperationContext context) {
     DiskAddress address = Addresses.of(request.pool(), request.disk(), request.snapshot());
-    return SnapshotResults.snapshot(context.varve().snapshots().rename(address, request.name()));
+    return SnapshotResults.snapshot(edits(context, address).rename(address, request.name()));
   }
 
   static RemarkedSnapshot remark(RemarkSnapshot request, OperationContext context) {
@@ -55,13 +56,16 @@ final class SnapshotChanges {
     SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
     DiskAddress address = Addresses.of(request.pool(), request.disk(), request.snapshot());
     Varve varve = context.varve();
-    if (request.expires() != null) {
-      varve.schedules().expire(address, remark.expires());
+    List<DiskAddress> members = members(context, address);
+    for (DiskAddress member : members) {
+      if (request.expires() != null) {
+        varve.schedules().expire(member, remark.expires());
+      }
+      if (request.description() != null) {
+        varve.schedules().describe(member, remark.text());
+      }
     }
-    if (request.description() != null) {
-      varve.schedules().describe(address, remark.text());
-    }
-    SnapshotView view = varve.snapshots().show(address);
+    SnapshotView view = varve.snapshots().show(members.getFirst());
     return new RemarkedSnapshot(
         SnapshotResults.snapshot(view), new SnapshotLabels(varve, view.disk()).remark(view.id()));
   }
@@ -70,12 +74,24 @@ final class SnapshotChanges {
     DiskAddress address = Addresses.of(request.pool(), request.disk(), request.snapshot());
     String holder = Objects.requireNonNullElse(request.by(), context.caller().name());
     String reason = Objects.requireNonNullElse(request.reason(), "");
-    return SnapshotLabels.result(context.varve().snapshots().hold(address, holder, reason));
+    return SnapshotLabels.result(edits(context, address).hold(address, holder, reason));
   }
 
   static Snapshot release(SnapshotRequest request, OperationContext context) {
     DiskAddress address = Addresses.of(request.pool(), request.disk(), request.snapshot());
-    context.varve().snapshots().release(address);
-    return SnapshotResults.snapshot(context.varve().snapshots().show(address));
+    return SnapshotResults.snapshot(edits(context, address).release(address));
+  }
+
+  /// The disk snapshots that an address means: all of a VM's snapshot, or one.
+  static List<DiskAddress> members(OperationContext context, DiskAddress address) {
+    List<DiskAddress> members = context.internals().snapshotEdits().members(address);
+    members.forEach(member -> context.concerns(Objects.requireNonNull(member.pool())));
+    return members.isEmpty() ? List.of(address) : members;
+  }
+
+  /// Also names the pools of a VM's snapshot for the audit record.
+  private static VmSnapshotEdits edits(OperationContext context, DiskAddress address) {
+    members(context, address);
+    return context.internals().snapshotEdits();
   }
 }

@@ -54,7 +54,7 @@ final class SnapshotDeletes {
   static SelectionPreview previewSelection(DeleteSnapshots request, OperationContext context) {
     Deletions.grace(request.grace());
     Snapshots snapshots = context.varve().snapshots();
-    List<List<DiskAddress>> groups = groups(request, snapshots);
+    List<List<DiskAddress>> groups = groups(request, context);
     List<DeletionPreview> previews =
         groups.stream().map(snapshots::preview).map(Deletions::preview).toList();
     return new SelectionPreview(
@@ -91,7 +91,7 @@ final class SnapshotDeletes {
   static DeletionReport deleteSelection(DeleteSnapshots request, OperationContext context) {
     Duration grace = Deletions.grace(request.grace());
     Snapshots snapshots = context.varve().snapshots();
-    List<List<DiskAddress>> groups = groups(request, snapshots);
+    List<List<DiskAddress>> groups = groups(request, context);
     List<DiskAddress> disks =
         groups.stream().flatMap(List::stream).map(DiskAddress::diskOnly).distinct().toList();
     disks.forEach(disk -> context.concerns(Objects.requireNonNull(disk.pool())));
@@ -124,12 +124,16 @@ final class SnapshotDeletes {
   }
 
   /// Expands ranges, and divides the selection into the groups that the engine deletes in one step.
-  private static List<List<DiskAddress>> groups(DeleteSnapshots request, Snapshots snapshots) {
+  private static List<List<DiskAddress>> groups(DeleteSnapshots request, OperationContext context) {
+    Snapshots snapshots = context.varve().snapshots();
     if (request.snapshots().isEmpty()) {
       throw ApiException.usage("`snapshots` is empty", "name at least one snapshot");
     }
     List<DiskAddress> all =
-        request.snapshots().stream().flatMap(text -> expand(text, snapshots).stream()).toList();
+        request.snapshots().stream()
+            .flatMap(text -> expand(text, snapshots).stream())
+            .flatMap(each -> SnapshotChanges.members(context, each).stream())
+            .toList();
     List<List<DiskAddress>> related = snapshots.related(all);
     if (!request.perDisk()) {
       return related;
@@ -154,11 +158,18 @@ final class SnapshotDeletes {
         throw Deletions.patternRefused();
       }
     }
-    return text.contains(Names.RANGE) ? snapshots.select(address) : List.of(address);
+    if (!text.contains(Names.RANGE)) {
+      return List.of(address);
+    }
+    // Without a pool, each name may be that of a VM's snapshot.
+    return snapshots.select(address).stream()
+        .map(each -> address.diskOnly().at(name(each)))
+        .toList();
   }
 
   static Snapshot undelete(UndeleteSnapshot request, OperationContext context) {
     DiskAddress address = Addresses.of(request.pool(), request.disk(), request.snapshot());
-    return SnapshotResults.snapshot(context.varve().snapshots().undelete(address, request.as()));
+    return SnapshotResults.snapshot(
+        context.internals().snapshotEdits().undelete(address, request.as()));
   }
 }

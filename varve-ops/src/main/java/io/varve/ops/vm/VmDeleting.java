@@ -27,6 +27,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -79,7 +80,7 @@ record VmDeleting(
         vm,
         snapshot,
         disks,
-        kept(view),
+        kept(view, previews.keySet()),
         snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
         (snapshot == null || snapshots(view).noneMatch(each -> each.kind() == SnapshotKind.COMPUTE))
             && context.internals().poolsWithoutSpace().stream()
@@ -118,7 +119,7 @@ record VmDeleting(
         snapshot,
         Deletions.finish(
             context, deleted, background, snapshot == null ? List.of() : outcomes.keySet()),
-        kept(before),
+        kept(before, outcomes.keySet()),
         stillDefined
             ? VmAddresses.virsh(
                 before.address(), "undefine --snapshots-metadata --managed-save --nvram")
@@ -143,15 +144,16 @@ record VmDeleting(
   }
 
   /// The parts of the VM, or of its snapshot, that the delete leaves.
-  private List<ExcludedDisk> kept(VmView view) {
+  private List<ExcludedDisk> kept(VmView view, Set<DiskAddress> deleted) {
     if (snapshot == null) {
       return VmResults.excluded(view.excluded());
     }
     return snapshots(view)
         .flatMap(each -> each.detached().stream())
+        .filter(disk -> deleted.stream().noneMatch(each -> each.toString().equals(disk)))
         .map(disk ->
             new ExcludedDisk(
-                null, disk + "@" + snapshot + ", whose disk the VM no longer has", true))
+                null, disk + "@" + snapshot + ", which was deleted or is not available", true))
         .toList();
   }
 }

@@ -28,6 +28,7 @@ import io.varve.engine.internal.vm.core.VmGroupsImpl;
 import io.varve.engine.internal.vm.core.VmReattachment;
 import io.varve.engine.internal.vm.core.VmRevert;
 import io.varve.engine.internal.vm.core.VmRollbacksImpl;
+import io.varve.engine.internal.vm.core.VmSnapshotEditsImpl;
 import io.varve.engine.internal.vm.core.VmSnapshots;
 import io.varve.engine.internal.vm.core.VmSnapshotter;
 import io.varve.engine.internal.vm.core.VmStateCapture;
@@ -52,6 +53,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.VmSnapshotEdits;
 
 /// Wires the operations on VMs, for one view of the engine, and registers them for recovery.
 public final class VmComponents {
@@ -66,6 +68,8 @@ public final class VmComponents {
 
   /// The snapshots of disks, which shorten the chains of running VMs first.
   public final SnapshotsImpl snapshots;
+
+  public final VmSnapshotEdits snapshotEdits;
 
   private final StoreComponents store;
   private final AccessComponents access;
@@ -102,6 +106,7 @@ public final class VmComponents {
             disk.revert);
 
     VmSnapshots vmSnapshots = new VmSnapshots(context, disk.snapshotViews);
+    snapshotEdits = new VmSnapshotEditsImpl(context, vmDisks, vmSnapshots, snapshots);
     VmViews views = new VmViews(context, connector, vmDisks, vmSnapshots);
     VmFileRestore fileRestore = new VmFileRestore(connector);
     VmStateCapture stateCapture = new VmStateCapture(context, connector, access.servedFiles);

@@ -265,20 +265,47 @@ public final class SnapshotsImpl implements Snapshots {
 
   @Override
   public SnapshotView undelete(DiskAddress snapshot, @Nullable String newName) {
+    return undelete(List.of(snapshot), newName).getFirst();
+  }
+
+  /// Like [#undelete(DiskAddress, String)], for one snapshot on each of several disks.
+  public List<SnapshotView> undelete(List<DiskAddress> snapshots, @Nullable String newName) {
     if (newName != null) {
       Names.check("snapshot", newName);
     }
-    return operations
-        .includingMirrors()
-        .onDisk(
-            snapshot,
-            found -> {
-              DeletedRow row =
-                  trash.require(found, NameWithId.parse(Resolver.snapshotName(snapshot)));
-              String name = newName == null ? row.name() : newName;
-              names.require(found, name, "Recover it under another name (--as NEW-NAME).");
-              return trash.undelete(found, row, name);
-            });
+    return changeAll(
+        snapshots,
+        (found, snapshot) -> {
+          DeletedRow row = trash.require(found, NameWithId.parse(Resolver.snapshotName(snapshot)));
+          String name = newName == null ? row.name() : newName;
+          names.require(found, name, "Recover it under another name (--as NEW-NAME).");
+          return () -> trash.undelete(found, row, name);
+        });
+  }
+
+  /// Checks a change to a snapshot of a locked disk, and returns the work that makes it.
+  private interface Change<T> {
+    Problems.Body<T> prepare(ResolvedDisk found, DiskAddress snapshot) throws IOException;
+  }
+
+  /// Locks the disks, and checks all snapshots before it changes them in their order.
+  private <T> List<T> changeAll(List<DiskAddress> snapshots, Change<T> change) {
+    OperationRunner.OnDisks<List<T>> action =
+        disks -> {
+          List<Problems.Body<T>> prepared = new ArrayList<>();
+          for (int i = 0; i < snapshots.size(); i++) {
+            prepared.add(change.prepare(disks.get(i), snapshots.get(i)));
+          }
+          List<T> results = new ArrayList<>();
+          for (Problems.Body<T> each : prepared) {
+            results.add(each.run());
+          }
+          return results;
+        };
+    OperationRunner runner = operations.includingMirrors();
+    return snapshots.size() == 1
+        ? runner.onDisk(snapshots.getFirst(), found -> action.run(List.of(found)))
+        : runner.onDisks(snapshots.stream().map(DiskAddress::diskOnly).toList(), action);
   }
 
   private Family family(DiskRow disk) {
@@ -310,35 +337,57 @@ public final class SnapshotsImpl implements Snapshots {
 
   @Override
   public HoldView hold(DiskAddress snapshot, String holder, String reason) {
+    return hold(List.of(snapshot), holder, reason).getFirst();
+  }
+
+  /// Holds one snapshot on each of several disks. Those that this holder already holds stay as they
+  /// are, unless that is all of them.
+  public List<HoldView> hold(List<DiskAddress> snapshots, String holder, String reason) {
     Names.checkText("holder", holder);
     Names.checkText("reason", reason);
-    return operations
-        .includingMirrors()
-        .onDisk(
-            snapshot,
-            found -> {
-              SnapshotRow row = requireStorage(found, snapshot);
-              // A replica takes its hold back when this one is released.
-              if (!Holds.isOfReplica(context, found.poolDir(), row)) {
-                Holds.requireFree(context, found, List.of(row));
-              }
-              label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
-              HoldRow made = context.read(tx -> tx.hold(row.id())).orElseThrow();
-              return Holds.view(context, found.address() + "@" + row.name(), made);
-            });
+    List<DiskAddress> held = new ArrayList<>();
+    return changeAll(
+        snapshots,
+        (found, snapshot) -> {
+          SnapshotRow row = requireStorage(found, snapshot);
+          String address = found.address() + "@" + row.name();
+          HoldRow own =
+              context
+                  .read(tx -> tx.hold(row.id()))
+                  .filter(hold -> hold.holder().equals(holder))
+                  .orElse(null);
+          if (own != null && held.size() < snapshots.size() - 1) {
+            held.add(snapshot);
+            return () -> Holds.view(context, address, own);
+          }
+          // A replica takes its hold back when this one is released.
+          if (!Holds.isOfReplica(context, found.poolDir(), row)) {
+            Holds.requireFree(context, found, List.of(row));
+          }
+          return () -> {
+            label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
+            return Holds.view(
+                context, address, context.read(tx -> tx.hold(row.id())).orElseThrow());
+          };
+        });
   }
 
   @Override
   public void release(DiskAddress snapshot) {
-    operations
-        .includingMirrors()
-        .onDisk(
-            snapshot,
-            found -> {
-              SnapshotRow row = requireStorage(found, snapshot);
-              replicaHolds.release(found, row);
-              return true;
-            });
+    release(List.of(snapshot));
+  }
+
+  /// Releases one snapshot on each of several disks, and returns their addresses.
+  public List<DiskAddress> release(List<DiskAddress> snapshots) {
+    return changeAll(
+        snapshots,
+        (found, snapshot) -> {
+          SnapshotRow row = requireStorage(found, snapshot);
+          return () -> {
+            replicaHolds.release(found, row);
+            return DiskAddress.parseDisk(found.address()).at(row.name());
+          };
+        });
   }
 
   @Override
@@ -359,26 +408,35 @@ public final class SnapshotsImpl implements Snapshots {
 
   @Override
   public SnapshotView rename(DiskAddress snapshot, String newName) {
-    Names.check("snapshot", newName);
-    return operations
-        .includingMirrors()
-        .onDisk(
-            snapshot,
-            found -> {
-              SnapshotRow row = requireStorage(found, snapshot);
-              names.require(found, newName);
-              RevertTargets.requireUnneeded(
-                  context.read(tx -> RevertTargets.of(tx, found.disk())),
-                  found.address(),
-                  row.name());
-              boolean held = Holds.find(context, found.poolDir(), row).isPresent();
-              label.rename(found.poolDir(), found.disk().family(), row, newName, held);
-              return snapshotViews.show(found, snapshot.diskOnly().at(newName));
-            });
+    return rename(List.of(snapshot), newName).getFirst();
   }
 
-  private SnapshotRow requireStorage(ResolvedDisk found, DiskAddress snapshot) throws IOException {
-    Optional<SnapshotRow> row = storageRow(found, Resolver.snapshotName(snapshot));
+  /// Renames one snapshot on each of several disks, in their order.
+  public List<SnapshotView> rename(List<DiskAddress> snapshots, String newName) {
+    Names.check("snapshot", newName);
+    return changeAll(
+        snapshots,
+        (found, snapshot) -> {
+          SnapshotRow row = requireStorage(found, snapshot);
+          names.require(found, newName);
+          RevertTargets.requireUnneeded(
+              context.read(tx -> RevertTargets.of(tx, found.disk())), found.address(), row.name());
+          boolean held = Holds.find(context, found.poolDir(), row).isPresent();
+          return () -> {
+            label.rename(found.poolDir(), found.disk().family(), row, newName, held);
+            return snapshotViews.show(found, snapshot.diskOnly().at(newName));
+          };
+        });
+  }
+
+  /// @param address its snapshot may be a [NameWithId]
+  private SnapshotRow requireStorage(ResolvedDisk found, DiskAddress address) throws IOException {
+    NameWithId wanted = NameWithId.parse(Resolver.snapshotName(address));
+    DiskAddress snapshot = address.diskOnly().at(wanted.name());
+    Optional<SnapshotRow> row = storageRow(found, wanted.name());
+    if (row.isPresent() && !wanted.accepts(row.get().id())) {
+      throw NameWithId.replaced(ProblemCode.SNAPSHOT_NOT_FOUND, "snapshot '" + snapshot + "'");
+    }
     if (row.isEmpty()) {
       internal(found, snapshot);
       throw new RefusedException(

@@ -18,6 +18,7 @@ import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmLayerCount;
+import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.text.Count;
 import java.io.IOException;
@@ -123,7 +124,7 @@ final class SnapshotPruner {
     past.values().forEach(all -> all.removeIf(each -> kept.contains(each.name())));
     VmView vm = unit.vm();
     if (vm != null && unit.isVm() && unit.disks().size() == ScheduleTarget.disksOf(vm).size()) {
-      deleteOnAll(vm.name(), List.copyOf(past.values()), Kind.DELETED, why);
+      deleteOnAll(vm, List.copyOf(past.values()), Kind.DELETED, why);
     }
     past.forEach(
         (disk, each) -> delete(ScheduleTarget.address(disk), each, Kind.DELETED, why, null));
@@ -186,19 +187,21 @@ final class SnapshotPruner {
     }
   }
 
-  /// Deletes through the VM the compute snapshots that are in all of these lists, and removes them
+  /// Deletes through the VM its compute snapshots that are in all of these lists, and removes them
   /// from the lists. A running VM may be able to delete one only from all its disks at once.
-  private void deleteOnAll(String vm, List<List<RetentionCandidate>> disks, Kind kind, String why) {
-    for (String name : disks.getFirst().stream().map(RetentionCandidate::name).toList()) {
+  private void deleteOnAll(VmView vm, List<List<RetentionCandidate>> disks, Kind kind, String why) {
+    for (VmSnapshotView snapshot : vm.snapshots()) {
+      String name = snapshot.name();
       if (disks.stream()
-          .allMatch(
-              of -> of.stream().anyMatch(each -> each.compute() && each.name().equals(name)))) {
+          .allMatch(of ->
+              of.stream()
+                  .anyMatch(each -> each.compute() && snapshot.ids().containsValue(each.id())))) {
         delete(
-            EventSubject.vm(vm),
+            EventSubject.vm(vm.name()),
             List.of(name),
             kind,
             why,
-            () -> services.vms().delete(vm, name, null).values());
+            () -> services.vms().delete(vm.name(), name, null).values());
         disks.forEach(of -> of.removeIf(each -> each.name().equals(name)));
       }
     }
@@ -270,7 +273,7 @@ final class SnapshotPruner {
         ofVm.forEach(List::clear);
       }
       if (ofVm.size() > 1) {
-        deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
+        deleteOnAll(vm, ofVm, Kind.EXPIRED, "expired");
       }
     }
     past.forEach(

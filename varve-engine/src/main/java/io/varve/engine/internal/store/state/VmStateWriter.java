@@ -89,14 +89,18 @@ public final class VmStateWriter {
     if (record.sealed()) {
       return;
     }
+    List<VmFile> kept = new ArrayList<>();
     try {
-      List<VmFile> kept = new ArrayList<>();
       for (VmFile file : files.all()) {
         add(file, contents.apply(file), kept);
       }
-      folder.seal(record.sealed(reached, kept));
     } catch (IOException e) {
       troubles.add("Only the disks of this snapshot were saved: %s.".formatted(e.getMessage()));
+    }
+    try {
+      folder.seal(record.sealed(reached, kept));
+    } catch (IOException e) {
+      troubles.add("Only snapshots of single disks were saved: %s.".formatted(e.getMessage()));
     }
   }
 

@@ -52,7 +52,7 @@ public record VmStates(Context context) {
         String warning =
             "the VM state in "
                 + unreadable
-                + " cannot be read; a revert to its snapshot restores only the disks, without"
+                + " cannot be read; its snapshot can only be reverted disk by disk, without"
                 + " memory, UEFI variables or TPM state";
         context.config().progress().warning(warning);
       }

@@ -246,7 +246,9 @@ final class GroupRevert {
   /// Somebody may have let the guest run since, and those writes get a snapshot of their own.
   private @Nullable String keepAgain(Machine machine, String name) throws IOException {
     Set<String> taken = new HashSet<>();
-    vms.snapshots().of(machine.found(), new HashMap<>()).forEach(each -> taken.add(each.name()));
+    vms.snapshots()
+        .of(machine.name(), machine.found(), vms.snapshots().byMember())
+        .forEach(each -> taken.add(each.name()));
     List<ResolvedDisk> covered = covered(machine.name(), machine.found());
     covered.forEach(disk ->
         context.read(tx -> tx.snapshots(disk.disk().id())).forEach(row -> taken.add(row.name())));

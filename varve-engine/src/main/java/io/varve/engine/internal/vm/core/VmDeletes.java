@@ -31,10 +31,12 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.core.VmSnapshot.Member;
 import io.varve.engine.internal.vm.mirror.MirrorRelease;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.VmDeleteSpec;
+import io.varve.engine.view.NameWithId;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
@@ -48,9 +50,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -70,42 +74,49 @@ public record VmDeletes(
 
   Map<DiskAddress, DeletePreview> previewState(String vm, String snapshot) throws IOException {
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
-    for (DiskAddress disk : disks.look(vm).addresses()) {
-      if (states.has(resolver.disk(disk), snapshot)) {
-        previews.put(disk, snapshotDeletes.preview(List.of(disk.at(snapshot))));
-      }
+    for (Member member : states.require(vm, disks.look(vm).found(), snapshot).members()) {
+      previews.put(member.address().diskOnly(), snapshotDeletes.preview(List.of(member.address())));
     }
-    requireAny(vm, snapshot, previews.size());
     return previews;
   }
 
-  /// Locks all disks and deletes the snapshot from those that still have it.
+  /// Deletes the members of a snapshot that still exist, also on disks that have left the VM.
   Map<DiskAddress, DeleteOutcome> deleteState(String vm, String snapshot, @Nullable Duration grace)
       throws IOException {
     if (grace != null) {
       SnapshotTrash.requirePossible(grace);
     }
+    Machine machine = disks.of(vm);
+    Set<DiskAddress> locked = new LinkedHashSet<>(machine.addresses());
+    states.find(vm, machine.found(), snapshot).stream()
+        .flatMap(found -> found.members().stream())
+        .forEach(member -> locked.add(member.address().diskOnly()));
     return operations
         .includingMirrors()
         .onDisks(
-            disks.of(vm).addresses(),
+            List.copyOf(locked),
             all -> {
-              Map<DiskAddress, ResolvedDisk> having = new LinkedHashMap<>();
-              for (ResolvedDisk disk : all) {
-                if (states.has(disk, snapshot)) {
-                  DiskAddress address = DiskAddress.parse(disk.address());
-                  snapshotDeletes.requireDeletable(disk, List.of(address.at(snapshot)), grace);
-                  having.put(address, disk);
+              List<Member> members = states.require(vm, disks.found(machine), snapshot).members();
+              Map<DiskAddress, ResolvedDisk> attached = new LinkedHashMap<>();
+              for (Member member : members) {
+                if (!member.isOn(all)) {
+                  throw NameWithId.replaced(
+                      ProblemCode.SNAPSHOT_NOT_FOUND, "snapshot '%s@%s'".formatted(vm, snapshot));
+                }
+                snapshotDeletes.requireDeletable(member.disk(), List.of(member.address()), grace);
+                if (member.isOn(machine.found())) {
+                  attached.put(member.address().diskOnly(), member.disk());
                 }
               }
-              requireAny(vm, snapshot, having.size());
-              Map<DiskAddress, DeleteOutcome> outcomes = deleteFromAllImages(vm, having, snapshot);
-              if (!outcomes.isEmpty()) {
-                return outcomes;
-              }
-              for (Map.Entry<DiskAddress, ResolvedDisk> disk : having.entrySet()) {
-                List<DiskAddress> one = List.of(disk.getKey().at(snapshot));
-                outcomes.put(disk.getKey(), snapshotDeletes.delete(disk.getValue(), one, grace));
+              Map<DiskAddress, DeleteOutcome> outcomes =
+                  deleteFromAllImages(vm, attached, snapshot);
+              for (Member member : members) {
+                DiskAddress disk = member.address().diskOnly();
+                if (!outcomes.containsKey(disk)) {
+                  outcomes.put(
+                      disk,
+                      snapshotDeletes.delete(member.disk(), List.of(member.address()), grace));
+                }
               }
               return outcomes;
             });
@@ -116,7 +127,8 @@ public record VmDeletes(
   private Map<DiskAddress, DeleteOutcome> deleteFromAllImages(
       String vm, Map<DiskAddress, ResolvedDisk> disks, String snapshot) throws IOException {
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
-    if (!new SnapshotKinds(context).isCompute(List.copyOf(disks.values()), snapshot)) {
+    if (disks.isEmpty()
+        || !new SnapshotKinds(context).isCompute(List.copyOf(disks.values()), snapshot)) {
       return outcomes;
     }
     try (VmSession session = connector.writer(vm)) {
@@ -140,15 +152,6 @@ public record VmDeletes(
       return outcomes;
     } catch (VmGoneException _) {
       return outcomes;
-    }
-  }
-
-  private static void requireAny(String vm, String snapshot, int count) {
-    if (count == 0) {
-      throw new NotFoundException(
-          ProblemCode.SNAPSHOT_NOT_FOUND,
-          "no disk of VM '" + vm + "' has a snapshot '" + snapshot + "'",
-          "List its snapshots with: varve vm show " + vm);
     }
   }
 

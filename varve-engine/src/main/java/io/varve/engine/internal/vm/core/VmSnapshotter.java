@@ -166,6 +166,7 @@ public record VmSnapshotter(
         included,
         found -> {
           SnapshotKind kind = check(machine, found, snapshot, spec, remark);
+          computeSnapshots.snapshots().prepare(name, machine.found(), snapshot);
           if (kind == SnapshotKind.COMPUTE) {
             SwitchOutcome outcome =
                 computeSnapshots.take(name, found, snapshot, spec, machine, remark);

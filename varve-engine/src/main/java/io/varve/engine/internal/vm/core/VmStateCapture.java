@@ -21,6 +21,7 @@ import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -59,7 +60,7 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
     }
   }
 
-  /// A state that is saved during its snapshot. A failure does not stop the snapshot of the disks.
+  /// A state that is saved during its snapshot. Only a failure to write its record stops it.
   final class Draft implements StateSource {
     private final String vm;
     private final List<ResolvedDisk> disks;
@@ -94,6 +95,25 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
         }
       } catch (IOException e) {
         failures.add("Only the disks were saved: " + e.getMessage() + ".");
+        if (state == null) {
+          beginWithDisksOnly(id, snapshots, when, e);
+        }
+      }
+    }
+
+    /// Without a record, the disks' snapshots would not be one of the VM.
+    private void beginWithDisksOnly(UUID id, List<UUID> snapshots, long when, IOException cause) {
+      try {
+        StateFolder.of(context, disks.getFirst().poolDir()).discard(id);
+        StateRecord record = record(id, vm, name, when, asked, null, disks, snapshots);
+        VmStateWriter begun = VmStateCapture.this.begin(record, disks, null);
+        state = begun;
+        if (running == null) {
+          begun.seal(asked, List::of);
+        }
+      } catch (IOException e) {
+        e.addSuppressed(cause);
+        throw new UncheckedIOException(e);
       }
     }
 

@@ -97,7 +97,7 @@ public record VmViews(
           machine.saved() == null ? VmStatus.valueOf(machine.state().name()) : VmStatus.SAVED,
           throughServer && machine.runs() ? "varve serve" : seen.program(),
           devices(machine),
-          snapshots.of(machine.found(), states),
+          snapshots.of(name, machine.found(), states),
           problem,
           cure,
           machine.unmanaged());
@@ -156,7 +156,7 @@ public record VmViews(
           VmStatus.valueOf(ServedGuests.stateBehind(entry).name()),
           null,
           views,
-          snapshots.of(last, states),
+          snapshots.of(entry.name(), last, states),
           EngineCall.unfinished(entry.name()),
           EngineCall.cure(entry.name()));
     }
@@ -167,7 +167,7 @@ public record VmViews(
         VmStatus.UNREACHABLE,
         null,
         views,
-        snapshots.of(last, states),
+        snapshots.of(entry.name(), last, states),
         why.reason(),
         why.cure().isEmpty() ? null : why.cure());
   }

@@ -94,6 +94,7 @@ public record VmsImpl(
           && outside.stream().noneMatch(disk -> disks.isLayer(disk.file()))
           && (outside.isEmpty() || catalog().unavailable(name) == null)) {
         connector.catalog().recordDisks(name, inPools);
+        snapshots.writeRecords(name, disks.recordedDisks(catalog().require(name)));
       }
       protection.resume(name);
       return view;

@@ -350,7 +350,7 @@ public final class SourceSnapshots {
   private Map<String, SnapshotView> newestAtomic(Map<String, List<SnapshotView>> branches) {
     Set<String> atomic =
         services.listedVm().apply(Objects.requireNonNull(group.atomicVm())).snapshots().stream()
-            .filter(view -> view.asked() != null)
+            .filter(view -> view.asked() != null && view.problem() == null)
             .filter(view -> view.excluded().stream().noneMatch(branches::containsKey))
             .map(VmSnapshotView::name)
             .collect(Collectors.toSet());
