@@ -97,7 +97,8 @@ public interface Pools {
   /// Deletes retired layers that no longer need to be kept; merges those that only one node reads,
   /// also into clones.
   ///
-  /// @param now also purge deleted snapshots that are still recoverable
+  /// @param now also purge deleted snapshots that are still recoverable, and the states that
+  ///   reverts have kept for an undo
   CollectOutcome collect(String pool, boolean now);
 
   /// Sets the undelete period for future deletes; zero disables undelete. Refused for external

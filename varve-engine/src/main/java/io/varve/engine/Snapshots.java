@@ -39,10 +39,16 @@ public interface Snapshots {
 
   SnapshotView show(DiskAddress snapshot);
 
-  /// Reverts the disk to a snapshot, keeping all other nodes of the tree. Writes since the last
-  /// snapshot are lost unless `keepAs` names a new snapshot for them, or the pool has an undelete
-  /// period, in which case [#deleted] lists the previous state.
+  /// Reverts the disk to a snapshot, keeping all other nodes of the tree.
+  ///
+  /// @param keepAs the name of a snapshot of the replaced state. If it is null and that state has
+  ///   changes, it is kept as `before-revert-HHMM`, which expires after 24 hours. If that is not
+  ///   possible, as on a full file system, the state is lost, and the [ProgressListener] gets a
+  ///   warning
   DiskView revert(DiskAddress snapshot, @Nullable String keepAs);
+
+  /// Like [#revert], but the writes since the last snapshot are lost.
+  DiskView revertAndDiscard(DiskAddress snapshot);
 
   /// Deletes a snapshot without waiting for a merge. Dependent disks and snapshots never prevent
   /// this. The name is removed immediately, and so is the file if nothing else reads it. A layer

@@ -189,7 +189,7 @@ final class BooksOfAMomentIT {
               v.data().write(at("d"), 0, new ByteArrayInputStream(new byte[] {5}), 1);
               deleteAndMerge(v, "d@new");
             }),
-        new Scenario("revert", nothing, v -> v.snapshots().revert(at("d@s1"), null)),
+        new Scenario("revert", nothing, v -> v.snapshots().revertAndDiscard(at("d@s1"))),
         new Scenario(
             "revert and keep", nothing, v -> v.snapshots().revert(at("d@s1"), "kept"), true),
         new Scenario("delete and merge", nothing, v -> deleteAndMerge(v, "d@s1")),
@@ -227,7 +227,7 @@ final class BooksOfAMomentIT {
     /// The layer that took the writes at the verb's end is gone.
     REVERT(bed -> {
       for (String disk : disks(bed)) {
-        bed.varve.snapshots().revert(at(disk + "@" + snapshots(bed, disk).getFirst()), null);
+        bed.varve.snapshots().revertAndDiscard(at(disk + "@" + snapshots(bed, disk).getFirst()));
         bed.write(disk, 3L * BLOCK, 7, BLOCK);
       }
     }),

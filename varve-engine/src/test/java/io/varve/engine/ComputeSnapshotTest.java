@@ -86,7 +86,7 @@ final class ComputeSnapshotTest {
     bed.varve.snapshots().delete(at("d@1"));
     assertThatThrownBy(() -> bed.varve.snapshots().delete(at("d@1")))
         .isInstanceOf(NotFoundException.class);
-    assertThatThrownBy(() -> bed.varve.snapshots().revert(at("d@1"), null))
+    assertThatThrownBy(() -> bed.varve.snapshots().revertAndDiscard(at("d@1")))
         .isInstanceOf(NotFoundException.class);
     assertThat(bed.varve.snapshots().show(at("d@#1")).name()).isEqualTo("7");
   }
@@ -150,7 +150,7 @@ final class ComputeSnapshotTest {
     snapshot("s1");
     bed.write("d", 0, 2, BLOCK);
     snapshot("s2");
-    DiskView reverted = bed.varve.snapshots().revert(at("d@s1"), null);
+    DiskView reverted = bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     assertThat(reverted.parent()).isEqualTo("s1");
     assertThat(reverted.changedSince()).isFalse();
     assertThat(bed.read("d", 0)).isEqualTo(1);
@@ -242,7 +242,7 @@ final class ComputeSnapshotTest {
     snapshot("s2");
     snapshot("gone");
     snapshot("s3");
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     snapshot("s4");
     bed.varve.snapshots().delete(at("d@gone"));
     Files.writeString(place.resolve("notes.txt"), "not an image");
@@ -340,7 +340,7 @@ final class ComputeSnapshotTest {
     bed.varve.disks().resize(at("d"), 8 * MIB, false);
     bed.write("d", 7 * MIB, 3, 512);
     assertThat(bed.varve.snapshots().revert(at("d@small"), "big").size()).isEqualTo(4 * MIB);
-    assertThat(bed.varve.snapshots().revert(at("d@big"), null).size()).isEqualTo(8 * MIB);
+    assertThat(bed.varve.snapshots().revertAndDiscard(at("d@big")).size()).isEqualTo(8 * MIB);
     assertThat(bed.read("d", 7 * MIB)).isEqualTo(3);
   }
 
@@ -357,7 +357,7 @@ final class ComputeSnapshotTest {
     watched.snapshots().create(at("d"), "s1", SnapshotKindChoice.AUTO);
     bed.write("d", 0, 2, BLOCK);
     watched.snapshots().create(at("d"), "s2", SnapshotKindChoice.AUTO);
-    watched.snapshots().revert(at("d@s1"), null);
+    watched.snapshots().revertAndDiscard(at("d@s1"));
     watched.snapshots().delete(at("d@s1"));
     watched.snapshots().delete(at("d@s2"));
     assertThat(leaks).containsExactly(0L, 0L, 0L, 0L, 0L);

@@ -63,7 +63,11 @@ final class DiffModelTest {
       List<SnapshotView> all = bed.varve.snapshots().list(at(disk));
       if (!all.isEmpty()) {
         String name = all.get(random.nextInt(all.size())).name();
-        bed.varve.snapshots().revert(at(disk + "@" + name), random.nextBoolean() ? keepAs : null);
+        if (random.nextBoolean()) {
+          bed.varve.snapshots().revert(at(disk + "@" + name), keepAs);
+        } else {
+          bed.varve.snapshots().revertAndDiscard(at(disk + "@" + name));
+        }
       }
     }
 

@@ -288,7 +288,7 @@ final class DiskTest {
     assertThat(bed.varve.disks().show(at("d")).problem()).contains("missing");
     assertThat(bed.varve.disks().list(null)).hasSize(1);
     assertThat(code(() -> bed.read("d", 0))).isEqualTo(ProblemCode.LAYER_MISSING);
-    assertThat(bed.varve.snapshots().revert(at("d@s"), null).problem()).isNull();
+    assertThat(bed.varve.snapshots().revertAndDiscard(at("d@s")).problem()).isNull();
     assertThat(bed.read("d", 0)).isEqualTo(1);
   }
 

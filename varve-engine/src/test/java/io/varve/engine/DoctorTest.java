@@ -220,7 +220,7 @@ final class DoctorTest {
     String last = before.getLast().name();
     assertThat(look().ailments())
         .anyMatch(each -> each.cure().contains("varve snapshot revert p/d@" + last));
-    bed.varve.snapshots().revert(at("d@" + last), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@" + last));
     assertThat(look().ailments()).isEmpty();
   }
 

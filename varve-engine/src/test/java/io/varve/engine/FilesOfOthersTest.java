@@ -120,7 +120,7 @@ final class FilesOfOthersTest {
     String json = "json:{\"driver\":\"qcow2\",\"file.filename\":\"" + snapshot + "\"}";
     for (String base : List.of(snapshot.toString(), json)) {
       Path mine = overlay(snapshot, base);
-      bed.varve.snapshots().revert(at("d@s1"), null);
+      bed.varve.snapshots().revertAndDiscard(at("d@s1"));
       if (bed.varve.snapshots().list(at("d")).size() > 1) {
         bed.varve.snapshots().delete(at("d@s2"));
       }
@@ -189,7 +189,7 @@ final class FilesOfOthersTest {
   @Test
   void aDeleteThatWasCutShortLeavesWhatAnOverlayReads() throws IOException {
     Path leaf = take("s2");
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     assertThat(bed.diesBefore("unlink", varve -> varve.snapshots().delete(at("d@s2")))).isTrue();
     Path mine = overlay(leaf);
 
@@ -201,7 +201,7 @@ final class FilesOfOthersTest {
   @Test
   void aDeleteThatWasCutShortLeavesAStrangersFile() throws IOException {
     Path leaf = take("s2");
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     assertThat(bed.diesBefore("unlink", varve -> varve.snapshots().delete(at("d@s2")))).isTrue();
     Files.delete(leaf);
     Files.writeString(leaf, "mine");

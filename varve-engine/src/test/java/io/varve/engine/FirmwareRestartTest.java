@@ -75,7 +75,7 @@ class FirmwareRestartTest {
       assertThat(atBoot).hasSize(1);
       assertThat(contents(machine, root)).containsExactly(1);
       assertThat(vms.show("shop").snapshots().getLast().reached()).isEqualTo(Consistency.CRASH);
-      vms.revert("shop", "kept", VmRevertSpec.PLAIN);
+      vms.revert("shop", "kept", VmRevertSpec.DISCARD);
       assertThat(contents(machine, root)).containsExactly(2);
     }
   }
@@ -102,7 +102,7 @@ class FirmwareRestartTest {
         assertThat(contents).as(when).hasSize(1);
         outcomes.addAll(contents);
         if (contents.contains(1)) {
-          machine.bed.varve.vms().revert("shop", "kept", VmRevertSpec.PLAIN);
+          machine.bed.varve.vms().revert("shop", "kept", VmRevertSpec.DISCARD);
           assertThat(contents(machine, folder)).as(when).containsExactly(2);
         }
       }

@@ -12,6 +12,7 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
+import io.varve.engine.view.Undo;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.Effort;
@@ -92,6 +93,40 @@ class GroupRevertTest {
     Internals.of(varve)
         .groups()
         .revert("s", targets, new VmRollbacks.Spec(keepAs, false, true, false, false));
+  }
+
+  private static List<Undo> revertByDefault(Varve varve, String snapshot) {
+    Map<String, String> targets = new LinkedHashMap<>();
+    VMS.forEach(vm -> targets.put(vm, snapshot));
+    VmRollbacks.Spec spec =
+        new VmRollbacks.Spec(null, TestBed.START.plus(Undo.PERIOD), false, true, false, false);
+    return Internals.of(varve).groups().revert(snapshot, targets, spec).stream()
+        .map(each -> each.outcome().undo())
+        .distinct()
+        .toList();
+  }
+
+  @Test
+  void oneRevertOfTheListUndoesItWhereverItWasInterrupted() throws IOException {
+    for (int cut = 1; ; cut += 4) {
+      end();
+      start("undo" + cut);
+      List<Undo> undos = new ArrayList<>();
+      boolean died = bed.diesAt(cut, varve -> undos.addAll(revertByDefault(varve, "s")));
+      if (died) {
+        undos.addAll(revertByDefault(bed.varve, "s"));
+      }
+      assertThat(states()).containsExactly(SNAPSHOT);
+      assertThat(undos).as("cut %d", cut).hasSize(1);
+      String undo = undos.getFirst().snapshot();
+      assertThat(VMS).allMatch(vm -> kept(vm, undo) == LATER);
+      if (!died) {
+        assertThat(Internals.of(bed.varve).groups().isGroupSnapshot(VMS, undo)).isTrue();
+        revertByDefault(bed.varve, undo);
+        assertThat(states()).containsExactly(LATER);
+        break;
+      }
+    }
   }
 
   private static void revert(Varve varve) {
@@ -201,7 +236,7 @@ class GroupRevertTest {
   void afterAFailureNoMemberRunsAlone() {
     failAfterFirst();
 
-    assertThatThrownBy(() -> bed.varve.vms().revert("db", "s", new VmRevertSpec(null, true)))
+    assertThatThrownBy(() -> bed.varve.vms().revert("db", "s", new VmRevertSpec(null, true, true)))
         .isInstanceOf(BusyException.class);
     assertThatThrownBy(() -> revert(bed.varve, List.of("app", "db")))
         .isInstanceOf(BusyException.class);
@@ -245,7 +280,7 @@ class GroupRevertTest {
   void revertingTheChangedMemberBackAbandonsTheRevert() throws IOException {
     failAfterFirst();
 
-    bed.varve.vms().revert("app", "broken", new VmRevertSpec(null, false));
+    bed.varve.vms().revert("app", "broken", new VmRevertSpec(null, false, true));
     guests.get("app").start();
     bed.varve.vms().recover();
 

@@ -92,7 +92,7 @@ class HungPoolIT {
   private static void workBeside(Varve varve) {
     for (String disk : List.of("d", "f")) {
       varve.snapshots().create(at(disk), "s", SnapshotKindChoice.AUTO);
-      varve.snapshots().revert(at(disk + "@s"), null);
+      varve.snapshots().revertAndDiscard(at(disk + "@s"));
       varve.snapshots().delete(at(disk + "@s"));
     }
     varve.disks().create(TestBed.POOL, "new", DiskSpec.of(MIB));

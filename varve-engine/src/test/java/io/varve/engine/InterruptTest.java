@@ -80,7 +80,7 @@ final class InterruptTest {
   @Test
   void leavesAVerbThatNeedNotWaitAsItIs() {
     Thread.currentThread().interrupt();
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     assertThat(Thread.interrupted()).isTrue();
     assertThat(bed.read("d", 0)).isEqualTo(1);
   }

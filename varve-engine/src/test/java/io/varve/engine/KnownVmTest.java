@@ -119,7 +119,7 @@ class KnownVmTest {
               cut,
               varve -> {
                 if (reverts) {
-                  varve.snapshots().revert(at("a@one"), null);
+                  varve.snapshots().revertAndDiscard(at("a@one"));
                 } else {
                   varve.snapshots().create(at("a"), name, SnapshotKindChoice.AUTO);
                 }

@@ -35,7 +35,7 @@ class ListingDuringRevertTest {
       Family family = context.read(tx -> Family.read(tx, disk.family()));
       Path file = bed.varve.disks().path(at("d"));
       byte[] contents = Files.readAllBytes(file);
-      bed.varve.snapshots().revert(at("d@one"), null);
+      bed.varve.snapshots().revertAndDiscard(at("d@one"));
       // The listing reads the file before the revert deletes it.
       Files.write(file, contents);
 

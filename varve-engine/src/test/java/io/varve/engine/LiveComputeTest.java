@@ -95,7 +95,7 @@ class LiveComputeTest {
     vm.write("vda", 0, 2, BLOCK);
 
     bed.varve.disks().requireUnused(at("d@whole"));
-    bed.varve.snapshots().revert(at("d@whole"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@whole"));
     assertThat(bed.tree("d")).contains("*x/d<whole");
     assertThatExceptionOfType(RefusedException.class)
         .isThrownBy(() -> bed.varve.disks().requireUnused(at("d")));

@@ -76,7 +76,7 @@ class MissingActiveLayerTest {
         .contains("revert p/d@s1")
         .doesNotContain("snapshot delete");
 
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     bed.varve.snapshots().delete(at("d@s3"));
     assertThat(bed.read("d", BLOCK)).isEqualTo(1);
   }

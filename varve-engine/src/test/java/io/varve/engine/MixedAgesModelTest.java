@@ -105,7 +105,11 @@ final class MixedAgesModelTest {
     } else if (draw < 9 && !taken.isEmpty()) {
       varve.snapshots().delete(List.of(snapshot), grace);
     } else if (draw < 11 && !taken.isEmpty()) {
-      varve.snapshots().revert(snapshot, random.nextBoolean() ? name : null);
+      if (random.nextBoolean()) {
+        varve.snapshots().revert(snapshot, name);
+      } else {
+        varve.snapshots().revertAndDiscard(snapshot);
+      }
     } else if (draw == 11 && disks.size() > 1) {
       varve.disks().delete(disk, true, grace);
     } else if (draw == 12 && view.clonedFrom() != null) {

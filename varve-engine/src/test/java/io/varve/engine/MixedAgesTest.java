@@ -175,7 +175,7 @@ final class MixedAgesTest {
   @ValueSource(ints = {0, 1})
   void theAdministratorChoosesAmongActiveLayers(int choice) throws IOException {
     Path file = bed.varve.disks().path(at("d"));
-    bed.varve.snapshots().revert(at("d@base"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@base"));
     bed.write("d", BLOCK, 7, BLOCK);
     restore(file);
     restore(bed.books());
@@ -294,7 +294,7 @@ final class MixedAgesTest {
 
     assertRefused(() -> bed.readAll("d@base"));
     assertRefused(() -> bed.varve.clones().fast(at("d@base"), "new"));
-    assertRefused(() -> bed.varve.snapshots().revert(at("d@base"), null));
+    assertRefused(() -> bed.varve.snapshots().revertAndDiscard(at("d@base")));
     assertRefused(() -> bed.varve.snapshots().rename(at("d@base"), "new"));
     assertThat(choices()).isEmpty();
     assertThat(blocks("d")).containsExactly(5, 2, 1, 1);

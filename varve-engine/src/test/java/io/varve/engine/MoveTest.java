@@ -92,7 +92,7 @@ class MoveTest {
     try (TestBed bed = bed(false)) {
       Varve varve = bed.varve;
       snapshot(bed, "a", "branch", 2);
-      varve.snapshots().revert(at("a@first"), null);
+      varve.snapshots().revertAndDiscard(at("a@first"));
       snapshot(bed, "a", "trashed", 3);
       snapshot(bed, "a", "last", 4);
       bed.write("a", BLOCK, 5, BLOCK);

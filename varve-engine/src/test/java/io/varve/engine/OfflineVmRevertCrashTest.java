@@ -49,7 +49,7 @@ class OfflineVmRevertCrashTest {
     bed.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
     DISKS.forEach(disk -> bed.write(disk, 0, 2, BLOCK));
     files = paths();
-    assertThat(bed.diesBefore(step, v -> v.vms().revert("shop", "one", VmRevertSpec.PLAIN)))
+    assertThat(bed.diesBefore(step, v -> v.vms().revert("shop", "one", VmRevertSpec.DISCARD)))
         .isTrue();
   }
 
@@ -105,7 +105,7 @@ class OfflineVmRevertCrashTest {
           "commit",
           varve -> {
             if (operation.equals("revert")) {
-              varve.vms().revert("shop", "one", VmRevertSpec.PLAIN);
+              varve.vms().revert("shop", "one", VmRevertSpec.DISCARD);
             } else {
               varve.vms().snapshot("shop", "two", VmSnapshotSpec.PLAIN);
             }

@@ -121,7 +121,7 @@ class OldCatalogTest {
             }
           }
         });
-    reverting.snapshots().revert(at("golden@v1"), null);
+    reverting.snapshots().revertAndDiscard(at("golden@v1"));
     reverting.close();
 
     assertThat(refused).containsExactly(ProblemCode.BUSY);
@@ -139,7 +139,7 @@ class OldCatalogTest {
             freeze(next);
           }
         });
-    reverting.snapshots().revert(at("desk@one"), null);
+    reverting.snapshots().revertAndDiscard(at("desk@one"));
     reverting.close();
 
     assertThat(active).exists();

@@ -236,9 +236,9 @@ final class OutsideChangesTest {
   @Test
   void aRevertDoesNotRestoreTheChange() throws IOException {
     overwrite("s2", 5 * BLOCK);
-    assertThatThrownBy(() -> bed.varve.snapshots().revert(at("d@s2"), null))
+    assertThatThrownBy(() -> bed.varve.snapshots().revertAndDiscard(at("d@s2")))
         .hasMessageContaining("changed by another program");
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
   }
 
   @Test

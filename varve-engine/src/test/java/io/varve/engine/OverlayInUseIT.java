@@ -82,7 +82,7 @@ final class OverlayInUseIT {
         2,
         20,
         () -> {
-          bed.varve.snapshots().revert(at("d@s"), null);
+          bed.varve.snapshots().revertAndDiscard(at("d@s"));
           delete();
         });
   }

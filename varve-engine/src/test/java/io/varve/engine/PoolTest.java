@@ -92,7 +92,7 @@ final class PoolTest {
         .isEqualTo(SnapshotKind.STORAGE);
     PoolView strict = pools.setProfile(POOL, QuorumProfile.STRICT);
     assertThat(strict.verbs().get(Verb.STORAGE_SNAPSHOT).allowed()).isFalse();
-    assertThat(bed.varve.snapshots().revert(at("d@s"), null).parent()).isEqualTo("s");
+    assertThat(bed.varve.snapshots().revertAndDiscard(at("d@s")).parent()).isEqualTo("s");
     pools.removeHost(POOL, "two");
     assertThat(pools.show(POOL).verbs().get(Verb.FAST_CLONE).allowed()).isTrue();
   }
@@ -104,7 +104,7 @@ final class PoolTest {
     bed.varve.pools().addHost(POOL, "one");
     bed.varve.pools().addHost(POOL, "two");
     bed.varve.snapshots().create(at("d"), "inner", SnapshotKindChoice.COMPUTE);
-    assertThat(code(() -> bed.varve.snapshots().revert(at("d@s"), null)))
+    assertThat(code(() -> bed.varve.snapshots().revertAndDiscard(at("d@s"))))
         .isEqualTo(ProblemCode.HAS_COMPUTE_SNAPSHOTS);
     assertThat(bed.tree("d")).containsExactly("s<-", "inner<s", "*p/d<inner");
     bed.varve.snapshots().delete(at("d@s"));

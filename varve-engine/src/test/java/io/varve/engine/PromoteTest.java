@@ -130,7 +130,7 @@ final class PromoteTest {
 
   @Test
   void aDiskThatCannotBeCutLooseNamesWhatWouldStayBehind() {
-    bed.varve.snapshots().revert(at("d@s2"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s2"));
     bed.varve.clones().promote(at("c"));
     assertThatThrownBy(() -> bed.varve.clones().flatten(at("d")))
         .isInstanceOf(RefusedException.class)
@@ -222,7 +222,7 @@ final class PromoteTest {
     snapshot("c", "own");
     bed.write("c", 0, 8, BLOCK);
     snapshot("c", "later");
-    bed.varve.snapshots().revert(at("c@own"), null);
+    bed.varve.snapshots().revertAndDiscard(at("c@own"));
     bed.varve.clones().fast(at("c@own"), "e");
     bed.varve.clones().flatten(at("c"));
     assertThatThrownBy(() -> bed.varve.clones().promote(at("e")))

@@ -185,7 +185,7 @@ final class RecoveryIT {
         new Scenario(
             "revert",
             RecoveryIT::tree,
-            v -> v.snapshots().revert(at("d@s1"), null),
+            v -> v.snapshots().revertAndDiscard(at("d@s1")),
             List.of("d@s1", "d@s2")),
         new Scenario(
             "revert and keep",
@@ -216,7 +216,7 @@ final class RecoveryIT {
             "delete a leaf",
             bed -> {
               tree(bed);
-              bed.varve.snapshots().revert(at("d@s1"), null);
+              bed.varve.snapshots().revertAndDiscard(at("d@s1"));
             },
             v -> v.snapshots().delete(at("d@s2")),
             List.of("d", "d@s1")),
@@ -224,7 +224,7 @@ final class RecoveryIT {
             "delete by retiring, then collect",
             bed -> {
               tree(bed);
-              bed.varve.snapshots().revert(at("d@s1"), null);
+              bed.varve.snapshots().revertAndDiscard(at("d@s1"));
             },
             v -> {
               v.snapshots().delete(at("d@s1"));
@@ -280,7 +280,7 @@ final class RecoveryIT {
         new Scenario(
             "compute revert",
             RecoveryIT::compute,
-            v -> v.snapshots().revert(at("d@s1"), null),
+            v -> v.snapshots().revertAndDiscard(at("d@s1")),
             List.of("d@s1", "d@s2")),
         new Scenario(
             "compute delete",

@@ -86,7 +86,7 @@ final class RefusedDeleteTest {
   @Test
   void leavesTheSnapshotsOfADiskWhoseNewestFileIsUnknown() throws IOException {
     byte[] old = Files.readAllBytes(bed.books());
-    bed.varve.snapshots().revert(at("d@s3"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s3"));
     Files.write(bed.books(), old);
     assertThatThrownBy(() -> bed.varve.disks().delete(at("d"), true, Duration.ofDays(1)))
         .isInstanceOf(VarveException.class);

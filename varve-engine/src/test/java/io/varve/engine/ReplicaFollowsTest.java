@@ -64,7 +64,7 @@ class ReplicaFollowsTest {
   @Test
   void aRevertWithoutNewSnapshotsMovesTheReplica() {
     link.send("a");
-    here.varve.snapshots().revert(at("a@good"), null);
+    here.varve.snapshots().revertAndDiscard(at("a@good"));
     assertThat(behind()).isEqualTo(1);
     assertThat(link.send("a").sent()).isEmpty();
     assertThat(there.read("a", 0)).isEqualTo(1);
@@ -74,7 +74,7 @@ class ReplicaFollowsTest {
 
   @Test
   void aBranchThatTheReceiverDeletedIsNotSentAgain() {
-    here.varve.snapshots().revert(at("a@good"), null);
+    here.varve.snapshots().revertAndDiscard(at("a@good"));
     assertThat(link.send("a").sent()).containsExactly("good", "broken");
     there.varve.snapshots().delete(at("a@broken"));
 
@@ -98,7 +98,7 @@ class ReplicaFollowsTest {
   @Test
   void aRestoreGivesTheStateThatWasSentLast() {
     link.send("a");
-    here.varve.snapshots().revert(at("a@good"), null);
+    here.varve.snapshots().revertAndDiscard(at("a@good"));
     change(here, "a", 3, "three");
     change(here, "a", 4, "four");
     assertThat(behind()).isEqualTo(2);
@@ -114,7 +114,7 @@ class ReplicaFollowsTest {
     here.varve.clones().fast(at("a@" + old), "keeps-it");
     here.write("a", 0, 4, BLOCK);
     link.send("a");
-    here.varve.snapshots().revert(at("a@" + old), null);
+    here.varve.snapshots().revertAndDiscard(at("a@" + old));
     link.send("a");
     Keep one = Keep.parse("1");
     Schedules schedules = there.varve.schedules();
@@ -187,7 +187,7 @@ class ReplicaFollowsTest {
     assertThat(link.send("a").warnings().getFirst()).endsWith("varve snapshot revert p/a@three");
     assertThat(there.read("a", 0)).isEqualTo(9);
     assertThat(behind()).isEqualTo(1);
-    there.varve.snapshots().revert(at("p/a@three"), null);
+    there.varve.snapshots().revertAndDiscard(at("p/a@three"));
     assertThat(link.send("a").warnings()).isEmpty();
     assertThat(behind()).isZero();
   }

@@ -53,7 +53,7 @@ class ReplicaReaderTest {
     fresh = new TestBed(root.resolve("fresh")).withPool();
     change(here, "a", 0, 2 * MIB, "root");
     change(here, "a", 3L * MIB, BLOCK, "left");
-    here.varve.snapshots().revert(at("a@root"), null);
+    here.varve.snapshots().revertAndDiscard(at("a@root"));
     change(here, "a", BLOCK, BLOCK, "right");
     here.varve.schedules().describe(at("a@left"), "before the upgrade");
     new ReplicaLink(here, there).as("vmhost").send("a");

@@ -84,7 +84,7 @@ class ReplicationDecisionsTest {
     there.varve.snapshots().delete(at("a@one"));
     assertThat(link.send("a").sent()).isEmpty();
     assertThat(losses()).isEmpty();
-    there.varve.snapshots().revert(at("a@two"), null);
+    there.varve.snapshots().revertAndDiscard(at("a@two"));
     there.varve.snapshots().delete(at("a@three"));
     CopyOutcome outcome = link.send("a");
     assertThat(outcome.sent()).containsExactly("three");
@@ -167,7 +167,7 @@ class ReplicationDecisionsTest {
   @Test
   void aBranchAndACloneStartFromWhatTheReceiverHas() {
     link.send("a");
-    here.varve.snapshots().revert(at("a@one"), null);
+    here.varve.snapshots().revertAndDiscard(at("a@one"));
     change(3, "three");
     link.send("a");
     assertThat(there.varve.snapshots().show(at("a@three")).parent()).isEqualTo("one");
@@ -187,7 +187,7 @@ class ReplicationDecisionsTest {
 
   @Test
   void aSideBranchIsSentOnceAndTheBaseIsHeld() {
-    here.varve.snapshots().revert(at("a@one"), null);
+    here.varve.snapshots().revertAndDiscard(at("a@one"));
     assertThat(link.send("a").sent()).containsExactly("one", "two");
     assertThat(there.varve.snapshots().show(at("a@two")).parent()).isEqualTo("one");
     assertThat(there.read("a", 0)).isEqualTo(1);

@@ -94,7 +94,7 @@ final class ReplicationModelTest {
       case 9 -> here.runJobs();
       case 10, 11 -> {
         if (snapshot != null) {
-          here.varve.snapshots().revert(snapshot, null);
+          here.varve.snapshots().revertAndDiscard(snapshot);
         }
       }
       case 12 -> {

@@ -50,7 +50,7 @@ final class RescanTest {
     snapshot("d", "s1");
     bed.write("d", 0, 2, BLOCK);
     snapshot("d", "s2");
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     bed.write("d", BLOCK, 3, BLOCK);
     bed.varve.clones().fast(at("d@s1"), List.of("c1", "c2"));
     bed.write("c1", 0, 4, BLOCK);
@@ -137,9 +137,9 @@ final class RescanTest {
 
   @Test
   void doctorNamesWhatStillDependsOnALostRetiredLayer() throws IOException {
-    bed.varve.snapshots().revert(at("d@s2"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s2"));
     snapshot("d", "s3");
-    bed.varve.snapshots().revert(at("d@s1"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s1"));
     Path file = bed.varve.snapshots().show(at("d@s2")).file();
     bed.varve.snapshots().delete(List.of(at("d@s2")), Duration.ZERO);
     Files.delete(file);
@@ -221,7 +221,8 @@ final class RescanTest {
     List<String> words = List.of(cure.replaceAll(".*varve |\\.$", "").split(" "));
     Duration grace = words.contains("--grace") ? Duration.ZERO : Duration.ofDays(1);
     switch (words.get(0) + " " + words.get(1)) {
-      case "snapshot revert" -> bed.varve.snapshots().revert(DiskAddress.parse(words.get(2)), null);
+      case "snapshot revert" ->
+          bed.varve.snapshots().revertAndDiscard(DiskAddress.parse(words.get(2)));
       case "snapshot delete" ->
           bed.varve.snapshots().delete(List.of(DiskAddress.parse(words.get(2))), grace);
       case "disk delete" -> bed.varve.disks().delete(DiskAddress.parse(words.get(2)), true, grace);
@@ -342,7 +343,7 @@ final class RescanTest {
     assertThat(report.findings()).hasSize(1);
     assertThat(bed.varve.disks().show(at("d")).problem()).isNotNull();
     assertThat(bed.varve.disks().list(null)).hasSize(3);
-    bed.varve.snapshots().revert(at("d@s2"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s2"));
     assertThat(bed.read("d", 0)).isEqualTo(2);
   }
 
@@ -360,7 +361,7 @@ final class RescanTest {
     assertThatThrownBy(() -> bed.varve.snapshots().create(at("d"), "more", SnapshotKindChoice.AUTO))
         .isInstanceOf(DamagedException.class)
         .hasMessageContaining("is missing");
-    assertThatThrownBy(() -> bed.varve.snapshots().revert(at("d@s2"), null))
+    assertThatThrownBy(() -> bed.varve.snapshots().revertAndDiscard(at("d@s2")))
         .isInstanceOf(DamagedException.class);
     assertThatThrownBy(() -> bed.varve.clones().fast(at("d@s2"), "c"))
         .isInstanceOf(DamagedException.class);
@@ -405,7 +406,7 @@ final class RescanTest {
     assertThatThrownBy(() -> bed.read("d@s2", 0))
         .isInstanceOf(DamagedException.class)
         .hasMessageContaining("truncated");
-    bed.varve.snapshots().revert(at("d@s2"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s2"));
     bed.varve.snapshots().delete(at("d@s2"));
     assertThat(bed.runJobs()).allMatch(job -> job.state() == JobState.FAILED).hasSize(1);
     assertThat(file).exists();
@@ -422,7 +423,7 @@ final class RescanTest {
   void aLayerReplacedByAnotherOneIsNeitherReadNorMerged() throws IOException {
     Path right = bed.varve.snapshots().show(at("d@s2")).file();
     Path other = bed.varve.disks().show(at("c2")).file();
-    bed.varve.snapshots().revert(at("d@s2"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s2"));
     Files.copy(other, right, StandardCopyOption.REPLACE_EXISTING);
     assertThatThrownBy(() -> bed.read("d", 0))
         .isInstanceOf(DamagedException.class)

@@ -135,7 +135,7 @@ class RevertChecksTest {
     requireRefused(RESUME, "has p/a as vdb, and had it as vda");
 
     machine.vm.shutDown();
-    varve.vms().revert("shop", "one", VmRevertSpec.PLAIN);
+    varve.vms().revert("shop", "one", VmRevertSpec.DISCARD);
     machine.vm.define("vda", file("b"));
     machine.vm.define("vdb", file("a"));
     assertThatThrownBy(() -> varve.vms().resume("shop")).hasMessageContaining("had it as vda");
@@ -144,7 +144,7 @@ class RevertChecksTest {
   @Test
   void memoryIsNotResumedOnADiskThatHasGrown() throws IOException {
     machine.vm.shutDown();
-    varve.vms().revert("shop", "one", VmRevertSpec.PLAIN);
+    varve.vms().revert("shop", "one", VmRevertSpec.DISCARD);
     varve.disks().resize(at("b"), 8L * BLOCK, false);
 
     assertThatThrownBy(() -> varve.vms().resume("shop")).hasMessageContaining("have changed");

@@ -141,7 +141,7 @@ final class RoomTest {
     verbs.put("revert and keep", () -> varve.snapshots().revert(at("c@old"), "kept"));
     verbs.put("rename", () -> varve.disks().rename(at("d"), "d2"));
     verbs.put("collect", () -> varve.pools().collect(TestBed.POOL, true));
-    verbs.put("revert", () -> varve.snapshots().revert(at("c@old"), null));
+    verbs.put("revert", () -> varve.snapshots().revertAndDiscard(at("c@old")));
     verbs.forEach((verb, run) -> {
       long before = free();
       try {

@@ -134,7 +134,7 @@ final class ScrubModelTest {
       }
       case 8 -> {
         if (!snapshots.isEmpty()) {
-          bed.varve.snapshots().revert(at(pick(snapshots)), null);
+          bed.varve.snapshots().revertAndDiscard(at(pick(snapshots)));
         }
       }
       case 9 -> bed.varve.disks().rename(at(disk), "r" + names++);

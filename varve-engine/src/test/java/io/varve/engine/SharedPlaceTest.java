@@ -101,7 +101,7 @@ class SharedPlaceTest {
       }
       List<Consumer<Varve>> verbs =
           List.of(
-              varve -> varve.snapshots().revert(disk.at("s"), null),
+              varve -> varve.snapshots().revertAndDiscard(disk.at("s")),
               varve -> varve.disks().delete(disk, true));
       for (Consumer<Varve> verb : verbs) {
         assertThatExceptionOfType(BusyException.class)
@@ -111,7 +111,7 @@ class SharedPlaceTest {
       assertThat(bed.read("san/x", 0)).isEqualTo(2);
       Files.delete(overlay);
     }
-    bed.varve.snapshots().revert(disk.at("s"), null);
+    bed.varve.snapshots().revertAndDiscard(disk.at("s"));
     assertThat(bed.read("san/x", 0)).isZero();
     bed.varve.disks().delete(disk, true);
     assertThat(image).doesNotExist();

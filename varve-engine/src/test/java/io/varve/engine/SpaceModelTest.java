@@ -93,7 +93,7 @@ final class SpaceModelTest {
           snapshots.add(disk + "@s" + number);
           bed.varve.snapshots().create(at(disk), "s" + number, SnapshotKindChoice.STORAGE);
         }
-        case 6 -> bed.varve.snapshots().revert(at(any()), null);
+        case 6 -> bed.varve.snapshots().revertAndDiscard(at(any()));
         case 7 -> {
           bed.varve.clones().fast(at(any()), "c" + number);
           disks.add("c" + number);

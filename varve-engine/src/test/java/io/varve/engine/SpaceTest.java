@@ -169,7 +169,7 @@ final class SpaceTest {
     snapshot("a");
     bed.write("d", 0, 2, BLOCK);
     snapshot("b");
-    bed.varve.snapshots().revert(at("d@a"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@a"));
     long says = of("d@b").freedIfDeleted();
     assertThat(says).isPositive();
     assertThat(bed.varve.snapshots().delete(at("d@b")).freedBytes()).isEqualTo(says);
@@ -205,7 +205,7 @@ final class SpaceTest {
     snapshot("a");
     bed.write("d", 0, 2, BLOCK);
     snapshot("leaf");
-    bed.varve.snapshots().revert(at("d@a"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@a"));
     bed.write("d", 0, 3, 2 * BLOCK);
     bed.varve.snapshots().delete(at("d@a"));
     long says = of("d@leaf").freedIfDeleted();

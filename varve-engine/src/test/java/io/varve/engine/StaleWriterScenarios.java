@@ -96,7 +96,7 @@ final class StaleWriterScenarios {
   private static void snapshots(List<Scenario> all) {
     add(all, "snapshot", p -> p.chain().then(v -> take(v, "a", "new")));
     add(all, "first snapshot", p -> p.disk("a").then(v -> take(v, "a", "new")));
-    add(all, "revert", p -> p.chain().then(v -> v.snapshots().revert(at("a@s"), null)));
+    add(all, "revert", p -> p.chain().then(v -> v.snapshots().revertAndDiscard(at("a@s"))));
     add(all, "revert and keep", p -> p.chain().then(v -> v.snapshots().revert(at("a@s"), "kept")));
     add(all, "hold", p -> p.chain().then(v -> v.snapshots().hold(at("a@s"), "me", "")));
     add(all, "rename a snapshot", p -> p.chain().then(v -> v.snapshots().rename(at("a@s"), "t")));
@@ -178,7 +178,7 @@ final class StaleWriterScenarios {
   private static void vms(List<Scenario> all) {
     add(all, "refresh a chain", StaleWriterScenarios::refresh);
     VmSnapshotSpec plain = VmSnapshotSpec.PLAIN;
-    VmRevertSpec restart = new VmRevertSpec(null, true);
+    VmRevertSpec restart = new VmRevertSpec(null, true, true);
     add(
         all,
         "live snapshot",
@@ -199,7 +199,7 @@ final class StaleWriterScenarios {
     add(
         all,
         "revert of a stopped VM",
-        p -> p.vm().off().then(v -> v.vms().revert("vm", "s", VmRevertSpec.PLAIN)));
+        p -> p.vm().off().then(v -> v.vms().revert("vm", "s", VmRevertSpec.DISCARD)));
     add(
         all,
         "restart after a live revert",
@@ -223,7 +223,10 @@ final class StaleWriterScenarios {
         all,
         "resize a disk that keeps its file",
         p -> p.twoHosts().then(v -> v.disks().resize(at("a"), 32 * BLOCK, false)));
-    add(all, "compute revert", p -> p.twoHosts().then(v -> v.snapshots().revert(at("a@s"), null)));
+    add(
+        all,
+        "compute revert",
+        p -> p.twoHosts().then(v -> v.snapshots().revertAndDiscard(at("a@s"))));
     add(all, "compute delete", p -> p.twoHosts().then(v -> v.snapshots().delete(at("a@s"))));
     add(all, "unregister", p -> p.external().then(v -> v.disks().unregister(at("e"))));
     add(
@@ -243,15 +246,15 @@ final class StaleWriterScenarios {
     add(
         all,
         "live load inside",
-        p -> p.vmInside().then(v -> v.vms().revert("vm", "s", VmRevertSpec.PLAIN)));
+        p -> p.vmInside().then(v -> v.vms().revert("vm", "s", VmRevertSpec.DISCARD)));
     add(
         all,
         "restart inside",
-        p -> p.vmInside().then(v -> v.vms().revert("vm", "s", new VmRevertSpec(null, true))));
+        p -> p.vmInside().then(v -> v.vms().revert("vm", "s", new VmRevertSpec(null, true, true))));
     add(
         all,
         "revert inside",
-        p -> p.vmInside().off().then(v -> v.vms().revert("vm", "s", VmRevertSpec.PLAIN)));
+        p -> p.vmInside().off().then(v -> v.vms().revert("vm", "s", VmRevertSpec.DISCARD)));
   }
 
   /// Here the process that recovers is the one that loses its locks.
@@ -272,7 +275,7 @@ final class StaleWriterScenarios {
     add(
         all,
         "complete a revert",
-        p -> p.chain().crash("drop", v -> v.snapshots().revert(at("a@s"), null)).then(finish));
+        p -> p.chain().crash("drop", v -> v.snapshots().revertAndDiscard(at("a@s"))).then(finish));
     add(all, "roll back a merge", p -> p.merge(6, 1).crash("rename", p.job()).then(finish));
     add(
         all,

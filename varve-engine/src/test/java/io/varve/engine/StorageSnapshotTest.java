@@ -49,7 +49,7 @@ final class StorageSnapshotTest {
   }
 
   private DiskView revert(String address) {
-    return bed.varve.snapshots().revert(at(address), null);
+    return bed.varve.snapshots().revertAndDiscard(at(address));
   }
 
   private DeleteOutcome delete(String address) {

@@ -148,7 +148,7 @@ final class StoreLimitsTest {
       bed.write("d", 0, 2, BLOCK);
       assertThat(bed.read("d@s", 0)).isEqualTo(1);
       assertThat(code(() -> bed.write("d", 0, 3, 8 * MIB))).isEqualTo(ProblemCode.NO_SPACE);
-      bed.varve.snapshots().revert(at("d@s"), null);
+      bed.varve.snapshots().revertAndDiscard(at("d@s"));
       assertThat(bed.read("d", 0)).isEqualTo(1);
       bed.varve.pools().forget("x", true);
       bed.varve.pools().create(PoolSpec.external("x", device.path()));

@@ -81,7 +81,7 @@ final class SubclustersTest {
     }
     bed.varve.clones().fast(at("d@s"), "c");
     assertThat(newestHasThem("c")).isTrue();
-    bed.varve.snapshots().revert(at("d@s"), null);
+    bed.varve.snapshots().revertAndDiscard(at("d@s"));
     assertThat(newestHasThem("d")).isTrue();
   }
 

@@ -126,7 +126,7 @@ class TransferChecksumsTest {
     });
     here.write("d", 8192, 2, 4096);
     assertFails(ProblemCode.CORRUPT_IMAGE, () -> link.send("d"));
-    here.varve.snapshots().revert(at("d@one"), null);
+    here.varve.snapshots().revertAndDiscard(at("d@one"));
     assertThat(link.send("d").problem()).contains("varve replica verify");
   }
 }

@@ -246,7 +246,7 @@ class TwoHomesTest {
     try (Varve copied = home("copied", new MemoryCatalog())) {
       copied.pools().rescan(copy);
       copied.snapshots().delete(at("d@one"));
-      copied.snapshots().revert(at("d@two"), null);
+      copied.snapshots().revertAndDiscard(at("d@two"));
       copied.jobs().runAll(null);
       copied.disks().delete(at("c"), true);
     }

@@ -108,7 +108,7 @@ class UnchangedDiskTest {
       session.discard(0, BLOCK);
     }
     assertUnchanged(disk, false);
-    bed.varve.snapshots().revert(at(disk + "@old"), null);
+    bed.varve.snapshots().revertAndDiscard(at(disk + "@old"));
     assertUnchanged(disk, true);
     try (DiskSession session = bed.varve.data().open(at(disk), true)) {
       session.zero(0, BLOCK);
@@ -143,13 +143,12 @@ class UnchangedDiskTest {
   }
 
   @Test
-  void aRevertKeepsTheChangesOfADeletedSnapshotForUndelete() {
+  void aRevertKeepsTheChangesOfADeletedSnapshot() {
     bed.write("a", 0, 2, BLOCK);
     snapshot("a", "new");
     bed.varve.snapshots().delete(at("a@new"));
-    bed.varve.pools().setUndelete(TestBed.POOL, Duration.ofHours(1));
     bed.varve.snapshots().revert(at("a@old"), null);
-    bed.varve.snapshots().undelete(at("a@before-revert-1"), null);
-    assertThat(bed.read("a@before-revert-1", 0)).isEqualTo(2);
+    String kept = bed.varve.snapshots().list(at("a")).getLast().name();
+    assertThat(bed.read("a@" + kept, 0)).isEqualTo(2);
   }
 }

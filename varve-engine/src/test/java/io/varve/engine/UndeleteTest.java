@@ -74,20 +74,28 @@ final class UndeleteTest {
   }
 
   @Test
-  void whatARevertLeavesBehindComesBackWithinTheGraceOfThePool() {
+  void whatARevertKeptGetsTheGraceOfThePoolWhenItExpires() {
     bed.varve.pools().setUndelete(POOL, DAY);
     snapshots().revert(at("d@s1"), null);
-    assertThat(bed.read("d", 0)).isEqualTo(1);
-    assertThat(deleted(bed)).containsExactly("before-revert-1");
-    // Nothing was written since, so that nothing is to be kept.
-    snapshots().revert(at("d@s3"), null);
-    bed.write("d", 0, 5, BLOCK);
-    snapshots().revert(at("d@s2"), null);
+    String kept = names().getLast();
+    assertThat(deleted(bed)).isEmpty();
 
-    assertThat(deleted(bed)).containsExactlyInAnyOrder("before-revert-1", "before-revert-2");
-    snapshots().undelete(at("d@before-revert-1"), null);
-    assertThat(bed.read("d@before-revert-1", 0)).isEqualTo(4);
-    assertThat(names()).containsExactly("s1", "s2", "s3", "before-revert-1");
+    for (int i = 0; i < 3; i++) {
+      bed.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
+      bed.passes(Duration.ofHours(13));
+    }
+
+    assertThat(deleted(bed)).containsExactly(kept);
+    snapshots().undelete(at("d@" + kept), null);
+    assertThat(bed.read("d@" + kept, 0)).isEqualTo(4);
+  }
+
+  @Test
+  void aRevertThatDiscardsIgnoresTheGraceOfThePool() {
+    bed.varve.pools().setUndelete(POOL, DAY);
+    snapshots().revertAndDiscard(at("d@s1"));
+    assertThat(deleted(bed)).isEmpty();
+    assertThat(names()).containsExactly("s1", "s2", "s3");
   }
 
   @Test
@@ -95,7 +103,6 @@ final class UndeleteTest {
     snapshot("s4");
     Path changes = snapshots().show(at("d@s4")).file();
     snapshots().delete(at("d@s4"));
-    bed.varve.pools().setUndelete(POOL, DAY);
 
     try (FileStorage _ = FileStorage.open(changes, FileAccess.READ_WRITE, LockMode.KEY_CHANGER)) {
       assertThatThrownBy(() -> snapshots().revert(at("d@s1"), null))
@@ -104,7 +111,7 @@ final class UndeleteTest {
     assertThat(bed.read("d", 0)).isEqualTo(4);
 
     snapshots().revert(at("d@s1"), null);
-    assertThat(deleted(bed)).containsExactly("before-revert-1");
+    assertThat(bed.read("d@" + names().getLast(), 0)).isEqualTo(4);
   }
 
   @Test
@@ -236,7 +243,7 @@ final class UndeleteTest {
 
   @Test
   void aSnapshotThatNothingStandsOnWaitsToo() {
-    snapshots().revert(at("d@s1"), null);
+    snapshots().revertAndDiscard(at("d@s1"));
     snapshots().delete(List.of(at("d@s3"), at("d@s2")), DAY);
     assertThat(bed.layerFiles()).hasSize(4);
     snapshots().undelete(at("d@s3"), null);

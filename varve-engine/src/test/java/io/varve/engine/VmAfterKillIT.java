@@ -80,7 +80,7 @@ final class VmAfterKillIT {
     Consumer<TestBed> nothing = _ -> {};
     return Stream.of(
         new Scenario("snapshot", nothing, v -> take(v, "d", "new")),
-        new Scenario("revert", nothing, v -> v.snapshots().revert(at("d@s1"), null)),
+        new Scenario("revert", nothing, v -> v.snapshots().revertAndDiscard(at("d@s1"))),
         new Scenario("revert and keep", nothing, v -> v.snapshots().revert(at("d@s1"), "kept")),
         new Scenario("delete the first", nothing, v -> merge(v, "d@s1"), "@s1"),
         new Scenario("delete the second", nothing, v -> merge(v, "d@s2"), "@s2"),
@@ -128,7 +128,7 @@ final class VmAfterKillIT {
         new Scenario("resize", nothing, v -> v.disks().resize(at("d"), 4 * MIB, false)),
         new Scenario("rename", nothing, v -> v.disks().rename(at("d"), "new")),
         new Scenario("snapshot inside", nothing, v -> take(v, "x", "new")),
-        new Scenario("revert inside", nothing, v -> v.snapshots().revert(at("x@i1"), null)),
+        new Scenario("revert inside", nothing, v -> v.snapshots().revertAndDiscard(at("x@i1"))),
         new Scenario(
             "revert inside and keep", nothing, v -> v.snapshots().revert(at("x@i1"), "kept")),
         new Scenario("delete inside", nothing, v -> v.snapshots().delete(at("x@i1")), "@i1"),

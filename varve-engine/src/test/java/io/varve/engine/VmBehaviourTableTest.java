@@ -136,8 +136,8 @@ class VmBehaviourTableTest {
           assertThat(taken.excluded()).isEmpty();
           return taken.reached().name();
         }
-        case "revert" -> varve.vms().revert("shop", "one", VmRevertSpec.PLAIN);
-        case "restart" -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true));
+        case "revert" -> varve.vms().revert("shop", "one", VmRevertSpec.DISCARD);
+        case "restart" -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true));
         case "resume" -> rollBack(varve, new VmRollbacks.Spec(null, true, false, false, false));
         case "definition" -> rollBack(varve, new VmRollbacks.Spec(null, false, true, true, false));
         default -> throw new IllegalArgumentException(option);

@@ -73,7 +73,7 @@ class VmFilesInsideTest {
     vm = new FakeVm("files-" + root.getFileName(), file("a"), file("b"));
     vm.shutDown();
 
-    assertThat(bed.varve.vms().revert("shop", "one", VmRevertSpec.PLAIN).problem())
+    assertThat(bed.varve.vms().revert("shop", "one", VmRevertSpec.DISCARD).problem())
         .contains("uefi-vars was not restored");
   }
 
@@ -105,13 +105,14 @@ class VmFilesInsideTest {
     take("before", VmSnapshotSpec.PLAIN);
     Files.writeString(variables, "boot from vdz");
     assertThatExceptionOfType(RefusedException.class)
-        .isThrownBy(() -> bed.varve.vms().revert("shop", "before", new VmRevertSpec(null, true)))
+        .isThrownBy(
+            () -> bed.varve.vms().revert("shop", "before", new VmRevertSpec(null, true, true)))
         .withMessageContaining("VARS.fd");
 
     vm.shutDown();
     bed.varve.vms().revert("shop", "before", new VmRevertSpec("after", false));
     assertThat(variables).hasContent("boot from vda");
-    bed.varve.vms().revert("shop", "after", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "after", VmRevertSpec.DISCARD);
     assertThat(variables).hasContent("boot from vdz");
   }
 
@@ -127,7 +128,7 @@ class VmFilesInsideTest {
     boolean died = true;
     int returned = 0;
     for (int cut = 0; died; cut++) {
-      died = bed.diesAt(cut, varve -> varve.vms().revert("shop", "before", VmRevertSpec.PLAIN));
+      died = bed.diesAt(cut, varve -> varve.vms().revert("shop", "before", VmRevertSpec.DISCARD));
       boolean isBack = bed.read("b", 0) == 0;
       assertThat(bed.read("a", 0)).as("before step %d", cut).isEqualTo(isBack ? 0 : 7);
       assertThat(variables)
@@ -135,7 +136,7 @@ class VmFilesInsideTest {
           .hasContent(isBack ? "boot from vda" : "boot from vdz");
       assertThat(root.resolve("VARS.fd.varve")).doesNotExist();
       returned += isBack ? 1 : 0;
-      bed.varve.vms().revert("shop", "after", VmRevertSpec.PLAIN);
+      bed.varve.vms().revert("shop", "after", VmRevertSpec.DISCARD);
       assertThat(variables).hasContent("boot from vdz");
     }
     assertThat(returned).isGreaterThan(1);

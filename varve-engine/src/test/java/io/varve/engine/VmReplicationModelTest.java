@@ -108,7 +108,7 @@ final class VmReplicationModelTest {
         for (String name : FILES) {
           Files.writeString(folder.resolve(name), model.get(snapshot).files.get("file-" + name));
         }
-        here.varve.vms().revert("shop", snapshot, new VmRevertSpec(null, true));
+        here.varve.vms().revert("shop", snapshot, new VmRevertSpec(null, true, true));
       }
       case 5 -> {
         int disk = random.nextInt(disks.size());

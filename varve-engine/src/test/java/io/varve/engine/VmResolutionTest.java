@@ -90,7 +90,7 @@ class VmResolutionTest {
               if (operation.equals("snapshot")) {
                 waiting.vms().snapshot("shop", "two", VmSnapshotSpec.PLAIN);
               } else {
-                waiting.vms().revert("shop", "one", new VmRevertSpec(null, true));
+                waiting.vms().revert("shop", "one", new VmRevertSpec(null, true, true));
               }
             })
             .withMessageContaining("vdc");

@@ -43,7 +43,8 @@ class VmRestartTest {
   private void revertAndDieBefore(String step) {
     assertThat(
             bed.diesBefore(
-                step, varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true))))
+                step,
+                varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true))))
         .isTrue();
   }
 

@@ -23,7 +23,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -103,7 +102,7 @@ class VmStatesTest {
 
     assertThatExceptionOfType(DamagedException.class)
         .isThrownBy(() -> {
-          bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
+          bed.varve.vms().revert("shop", "whole", VmRevertSpec.DISCARD);
           bed.varve.vms().resume("shop");
         })
         .withMessageContaining(name);
@@ -150,7 +149,7 @@ class VmStatesTest {
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
         .withMessageContaining("have changed since");
 
-    bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "whole", VmRevertSpec.DISCARD);
     bed.varve.vms().resume("shop");
 
     String name = vm.address().substring("fake:".length());
@@ -172,7 +171,7 @@ class VmStatesTest {
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
         .withMessageContaining("changed by another program");
     assertThatExceptionOfType(DamagedException.class)
-        .isThrownBy(() -> bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN))
+        .isThrownBy(() -> bed.varve.vms().revert("shop", "whole", VmRevertSpec.DISCARD))
         .withMessageContaining("changed by another program");
     integrity.accept(ScrubSpec.of("p"));
     assertThatExceptionOfType(RefusedException.class)
@@ -209,7 +208,7 @@ class VmStatesTest {
     bed.varve.snapshots().hold(at("a@whole"), "ann", "audit");
     bed.varve.snapshots().delete(List.of(at("a@older")));
     bed.runJobs();
-    bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "whole", VmRevertSpec.DISCARD);
     Internals.of(bed.varve).integrity().update(ScrubSpec.of("p"));
 
     bed.varve.vms().resume("shop");
@@ -253,7 +252,7 @@ class VmStatesTest {
   void aVmThatGotADiskInNoPoolDoesNotGoOn() throws IOException {
     take("whole", WITH_MEMORY);
     vm.shutDown();
-    bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "whole", VmRevertSpec.DISCARD);
     vm.define("vdc", Files.copy(file("b"), root.resolve("outside.qcow2")));
 
     assertThatExceptionOfType(RefusedException.class)
@@ -277,14 +276,15 @@ class VmStatesTest {
     take("before", VmSnapshotSpec.PLAIN);
     Files.writeString(variables, "boot from vdz");
     assertThatExceptionOfType(RefusedException.class)
-        .isThrownBy(() -> bed.varve.vms().revert("shop", "before", new VmRevertSpec(null, true)))
+        .isThrownBy(
+            () -> bed.varve.vms().revert("shop", "before", new VmRevertSpec(null, true, true)))
         .withMessageContaining("VARS.fd");
 
     vm.shutDown();
     bed.varve.vms().revert("shop", "before", new VmRevertSpec("after", false));
     assertThat(variables).hasContent("boot from vda");
 
-    bed.varve.vms().revert("shop", "after", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "after", VmRevertSpec.DISCARD);
     assertThat(variables).hasContent("boot from vdz");
   }
 
@@ -309,7 +309,7 @@ class VmStatesTest {
       assertThat(root.resolve("VARS.fd.varve")).doesNotExist();
       if (isBack) {
         returned++;
-        bed.varve.vms().revert("shop", spec.keepAs(), VmRevertSpec.PLAIN);
+        bed.varve.vms().revert("shop", spec.keepAs(), VmRevertSpec.DISCARD);
         assertThat(bed.read("a", 0)).isEqualTo(7);
         assertThat(variables).as("kept at step %d", cut).hasContent("boot from vdz");
       }
@@ -335,21 +335,31 @@ class VmStatesTest {
   /// All of it: the disks and the variables.
   @Test
   void whatAVmWasBeforeARevertCanComeBack() throws IOException {
-    bed.varve.pools().setUndelete(TestBed.POOL, Duration.ofDays(1));
     take("before", VmSnapshotSpec.PLAIN);
     vm.write("vdb", 0, 7, BLOCK);
     Files.writeString(variables, "boot from vdz");
     vm.shutDown();
     bed.varve.vms().revert("shop", "before", VmRevertSpec.PLAIN);
-    assertThat(snapshots()).extracting(VmSnapshotView::name).containsExactly("before");
+    assertThat(snapshots()).hasSize(2);
 
-    for (String disk : List.of("a", "b")) {
-      bed.varve.snapshots().undelete(at(disk).at("before-revert-1"), null);
-    }
-    bed.varve.vms().revert("shop", "before-revert-1", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", snapshots().getLast().name(), VmRevertSpec.PLAIN);
 
     assertThat(variables).hasContent("boot from vdz");
     assertThat(bed.read("b", 0)).isEqualTo(7);
+  }
+
+  @Test
+  void aRevertKeepsChangedVariablesAlthoughNoDiskHasChanged() throws IOException {
+    take("before", VmSnapshotSpec.PLAIN);
+    vm.shutDown();
+    bed.varve.vms().revert("shop", "before", VmRevertSpec.PLAIN);
+    assertThat(snapshots()).hasSize(1);
+
+    Files.writeString(variables, "boot from vdz");
+    bed.varve.vms().revert("shop", "before", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", snapshots().getLast().name(), VmRevertSpec.PLAIN);
+
+    assertThat(variables).hasContent("boot from vdz");
   }
 
   /// Nothing tells of a VM of plain QEMU that is off.
@@ -364,7 +374,7 @@ class VmStatesTest {
     }
     Files.writeString(variables, "boot from vdz");
     vm.close();
-    bed.varve.vms().revert("shop", "before", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "before", VmRevertSpec.DISCARD);
 
     assertThat(variables).hasContent("boot from vda");
     assertThat(other).hasContent("root");
@@ -376,7 +386,7 @@ class VmStatesTest {
     assertThat(take("off", VmSnapshotSpec.PLAIN).reached()).isEqualTo(Consistency.OFF);
     Files.writeString(variables, "boot from vdz");
 
-    bed.varve.vms().revert("shop", "off", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "off", VmRevertSpec.DISCARD);
 
     assertThat(variables).hasContent("boot from vda");
     assertThat(snapshots().getFirst().reached()).isEqualTo(Consistency.OFF);

@@ -228,7 +228,7 @@ class VmsInsideTest {
       if (state == Vm.OFF) {
         vm.shutDown();
       }
-      VmRevertSpec spec = new VmRevertSpec(null, true);
+      VmRevertSpec spec = new VmRevertSpec(null, true, true);
       died = bed.diesAt(cut, varve -> varve.vms().revert("shop", "one", spec));
       if (state == Vm.DIES) {
         vm.close();
@@ -270,7 +270,7 @@ class VmsInsideTest {
   @Test
   void aQuestionBeforeAVerbGivesNoOrder() {
     bed.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
-    VmRevertSpec restart = new VmRevertSpec(null, true);
+    VmRevertSpec restart = new VmRevertSpec(null, true, true);
     assertThat(bed.diesBefore("give-back", varve -> varve.vms().revert("shop", "one", restart)))
         .isTrue();
 
@@ -285,7 +285,7 @@ class VmsInsideTest {
   @Test
   void aVmIsForgottenOnceItHasItsDisks() {
     bed.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
-    VmRevertSpec restart = new VmRevertSpec(null, true);
+    VmRevertSpec restart = new VmRevertSpec(null, true, true);
     assertThat(bed.diesBefore("give-back", varve -> varve.vms().revert("shop", "one", restart)))
         .isTrue();
     vm.hang(true);
@@ -310,7 +310,7 @@ class VmsInsideTest {
     write(2);
 
     assertThatExceptionOfType(RefusedException.class)
-        .isThrownBy(() -> bed.varve.vms().revert("shop", "plain", VmRevertSpec.PLAIN))
+        .isThrownBy(() -> bed.varve.vms().revert("shop", "plain", VmRevertSpec.DISCARD))
         .matches(e -> e.cure().contains("--restart"));
     bed.varve.vms().revert("shop", "lunch", new VmRevertSpec("later", false));
     assertThat(bed.varve.vms().show("shop").snapshots())
@@ -328,7 +328,8 @@ class VmsInsideTest {
     bed.varve.vms().snapshot("shop", "two", VmSnapshotSpec.PLAIN);
     for (String step : List.of("change", "commit")) {
       assertThat(
-              bed.diesBefore(step, varve -> varve.vms().revert("shop", "one", VmRevertSpec.PLAIN)))
+              bed.diesBefore(
+                  step, varve -> varve.vms().revert("shop", "one", VmRevertSpec.DISCARD)))
           .isTrue();
       nextVerbs(0);
       String now = step.equals("change") ? "two" : "one";

@@ -209,7 +209,7 @@ class VmsTest {
     vm.write("vdb", 0, 2, BLOCK);
 
     assertThatExceptionOfType(RefusedException.class)
-        .isThrownBy(() -> bed.varve.vms().revert("shop", "one", VmRevertSpec.PLAIN))
+        .isThrownBy(() -> bed.varve.vms().revert("shop", "one", VmRevertSpec.DISCARD))
         .matches(e -> e.code() == ProblemCode.VM_RUNS);
     bed.varve.vms().revert("shop", "one", new VmRevertSpec("later", true));
 
@@ -228,7 +228,7 @@ class VmsTest {
     vm.write("vda", 0, 2, BLOCK);
     vm.close();
 
-    bed.varve.vms().revert("shop", "one", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "one", VmRevertSpec.DISCARD);
 
     assertThat(bed.read("a", 0)).isEqualTo(1);
   }
@@ -240,11 +240,11 @@ class VmsTest {
 
     bed.varve.snapshots().create(at("a"), "one", SnapshotKindChoice.AUTO);
     assertThat(vm.definedFile("vda")).isEqualTo(file("a"));
-    bed.varve.snapshots().revert(at("a@one"), null);
+    bed.varve.snapshots().revertAndDiscard(at("a@one"));
     assertThat(vm.definedFile("vda")).isEqualTo(file("a"));
     VmSnapshotOutcome taken = take("two");
     assertThat(taken.reached()).isEqualTo(Consistency.OFF);
-    bed.varve.vms().revert("shop", "two", VmRevertSpec.PLAIN);
+    bed.varve.vms().revert("shop", "two", VmRevertSpec.DISCARD);
     assertThat(vm.definedFile("vda")).isEqualTo(file("a"));
     assertThat(vm.definedFile("vdb")).isEqualTo(file("b"));
   }
@@ -326,7 +326,8 @@ class VmsTest {
     List<Path> old = List.of(file("a"), file("b"));
     assertThat(
             bed.diesBefore(
-                "drop", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true))))
+                "drop",
+                varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true))))
         .isTrue();
     if (alsoToTheNew) {
       vm.write("vda", 0, 5, BLOCK);
@@ -374,7 +375,8 @@ class VmsTest {
     vm.answer(step.equals("restart") ? Answer.LOST_HALFWAY : Answer.DONE);
     assertThat(
             bed.diesBefore(
-                "drop", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true))))
+                "drop",
+                varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true))))
         .isTrue();
     vm.answer(Answer.DONE);
     List<String> told = vm.told();
@@ -405,7 +407,7 @@ class VmsTest {
     vm.write("vda", 0, 2, BLOCK);
     Set<Path> before = Set.copyOf(bed.layerFiles());
     bed.diesBefore(
-        "restart", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true)));
+        "restart", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true)));
     vm.shutDown();
     if (defined) {
       for (Path file : bed.layerFiles()) {
@@ -433,7 +435,7 @@ class VmsTest {
   void aVmThatWasShutDownAfterItsRevertStaysOff() throws IOException {
     take("one");
     bed.diesBefore(
-        "drop", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true)));
+        "drop", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true)));
     vm.write("vda", 0, 3, BLOCK);
     vm.shutDown();
 
@@ -446,7 +448,7 @@ class VmsTest {
   void theDoctorFinishesARestartOnlyWhereItMayMend() {
     take("one");
     bed.diesBefore(
-        "drop", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true)));
+        "drop", varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true)));
     List<String> told = vm.told();
     bed.varve.upkeep().doctor(TestBed.POOL, DoctorSpec.LOOK);
     assertThat(vm.told()).isEqualTo(told);
@@ -572,7 +574,7 @@ class VmsTest {
   void anOlderVarveKnowsNoVerbOnSeveralDisks() throws IOException {
     take("one");
     vm.close();
-    bed.diesBefore("overlay", varve -> varve.vms().revert("shop", "one", VmRevertSpec.PLAIN));
+    bed.diesBefore("overlay", varve -> varve.vms().revert("shop", "one", VmRevertSpec.DISCARD));
 
     assertThat(verbsUnderWay()).containsExactly("snapshot-revert-together");
     names("a");

@@ -112,7 +112,7 @@ final class WorkAfterCrashTest {
 
   @Test
   void aCutRevertIsDoneAtTheNextUse() {
-    diesBefore("commit", varve -> varve.snapshots().revert(at("d@s"), null));
+    diesBefore("commit", varve -> varve.snapshots().revertAndDiscard(at("d@s")));
     assertThat(bed.varve.disks().path(at("d"))).exists().isNotEqualTo(file);
     assertThat(file).doesNotExist();
     assertThat(bed.read("d", 0)).isEqualTo(1);
@@ -121,8 +121,11 @@ final class WorkAfterCrashTest {
   @Test
   void whatAVmWroteAfterACutRevertIsNotLost() throws IOException {
     for (String keep : new String[] {null, "kept"}) {
-      diesBefore(
-          keep == null ? "drop" : "keep", varve -> varve.snapshots().revert(at("d@s"), keep));
+      if (keep == null) {
+        diesBefore("drop", varve -> varve.snapshots().revertAndDiscard(at("d@s")));
+      } else {
+        diesBefore("keep", varve -> varve.snapshots().revert(at("d@s"), keep));
+      }
       work();
       assertThat(bed.varve.disks().path(at("d"))).isEqualTo(file);
       assertThat(bed.read("d", 0)).isEqualTo(2);
@@ -169,7 +172,7 @@ final class WorkAfterCrashTest {
     Map<String, Consumer<Varve>> verbs =
         Map.of(
             "protect", varve -> snapshot(varve),
-            "drop", varve -> varve.snapshots().revert(at("d@s"), null),
+            "drop", varve -> varve.snapshots().revertAndDiscard(at("d@s")),
             "keep", varve -> varve.snapshots().revert(at("d@s"), "kept"));
     for (Map.Entry<String, Consumer<Varve>> verb : verbs.entrySet()) {
       List<Path> before = bed.layerFiles();
@@ -235,7 +238,7 @@ final class WorkAfterCrashTest {
 
   @Test
   void anInterruptedRevertOrDeleteIsRolledBackUnderAVm() throws IOException {
-    diesBefore("drop", varve -> varve.snapshots().revert(at("d@s"), null));
+    diesBefore("drop", varve -> varve.snapshots().revertAndDiscard(at("d@s")));
     requireVmKeepsItsFile();
     diesBefore("unlink", varve -> varve.disks().delete(at("d"), true));
     requireVmKeepsItsFile();
@@ -265,7 +268,7 @@ final class WorkAfterCrashTest {
   /// An empty folder is what is left where a file system was mounted.
   @Test
   void aLookWhileTheStoreIsAwayChangesNothing() throws IOException {
-    diesBefore("commit", varve -> varve.snapshots().revert(at("d@s"), null));
+    diesBefore("commit", varve -> varve.snapshots().revertAndDiscard(at("d@s")));
     Path away = Files.move(bed.folder, root.resolve("away"));
     Files.createDirectory(bed.folder);
     assertThat(bed.varve.disks().list(null)).hasSize(1);
@@ -327,7 +330,7 @@ final class WorkAfterCrashTest {
     bed.varve.disks().create("san", "x", DiskSpec.of(4 * MIB));
     bed.varve.snapshots().create(disk, "s", SnapshotKindChoice.AUTO);
     file = bed.varve.disks().show(disk).file();
-    diesBefore("change", varve -> varve.snapshots().revert(disk.at("s"), null));
+    diesBefore("change", varve -> varve.snapshots().revertAndDiscard(disk.at("s")));
     work();
 
     assertThat(bed.read("san/x", MIB)).isEqualTo(7);

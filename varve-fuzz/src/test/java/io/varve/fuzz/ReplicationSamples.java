@@ -50,7 +50,7 @@ final class ReplicationSamples {
     this.sandbox = sandbox;
     source = new PoolFixture(sandbox, "source", PoolFixture::addDisk);
     try (Varve sender = source.restore()) {
-      sender.snapshots().revert(PoolFixture.DISK.at("a"), null);
+      sender.snapshots().revertAndDiscard(PoolFixture.DISK.at("a"));
       sender.snapshots().delete(List.of(PoolFixture.DISK.at("b")), Duration.ZERO);
       partial =
           new PoolFixture(

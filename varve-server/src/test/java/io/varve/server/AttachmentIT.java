@@ -86,7 +86,7 @@ class AttachmentIT {
   }
 
   private static void revert(Varve engine) {
-    engine.snapshots().revert(at("a@s"), null);
+    engine.snapshots().revertAndDiscard(at("a@s"));
   }
 
   @Test

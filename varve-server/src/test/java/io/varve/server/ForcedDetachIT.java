@@ -69,7 +69,7 @@ class ForcedDetachIT {
   void aChangedDiskIsRefusedByTheNextServerToo(String change) throws IOException {
     lose();
     switch (change) {
-      case "revert" -> bed.verbs.snapshots().revert(at("a@s"), null);
+      case "revert" -> bed.verbs.snapshots().revertAndDiscard(at("a@s"));
       case "resize" -> bed.verbs.disks().resize(at("a"), 2 * SIZE, false);
       case "file" ->
           ToolRun.of(
@@ -94,7 +94,7 @@ class ForcedDetachIT {
     bed.withDisk("b", SIZE);
     try (NbdClient _ = connect("p/b")) {
       lose();
-      bed.verbs.snapshots().revert(at("a@s"), null);
+      bed.verbs.snapshots().revertAndDiscard(at("a@s"));
       bed.server.exports().attach("p/a");
       for (int i = 0; i < 2; i++) {
         try (NbdShell other = new NbdShell(bed.uri("p/a"))) {
@@ -122,7 +122,7 @@ class ForcedDetachIT {
       bed.end();
       try (DiskServer next = bed.serving()) {
         next.exports().detach("p/a", true);
-        bed.verbs.snapshots().revert(at("a@s"), null);
+        bed.verbs.snapshots().revertAndDiscard(at("a@s"));
         assertThat(next.exports().attach("p/a").refused()).hasSize(1);
         guest.end();
         assertThat(next.exports().attach("p/a").refused()).isEmpty();
@@ -137,7 +137,7 @@ class ForcedDetachIT {
 
     bed.verbs.snapshots().create(at("a"), "hourly", SnapshotKindChoice.AUTO);
 
-    assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+    assertThatThrownBy(() -> bed.verbs.snapshots().revertAndDiscard(at("a@s")))
         .hasMessageContaining("has disk 'p/a' open");
     connect("p/a").close();
   }

@@ -95,7 +95,8 @@ class MixedVmIT {
     snapshot("plain", VmSnapshotSpec.PLAIN, Consistency.CRASH);
     snapshot("quiet", new VmSnapshotSpec(true, false), Consistency.QUIESCED);
 
-    assertThatThrownBy(() -> bed.verbs.vms().revert("vm", "plain", new VmRevertSpec(null, true)))
+    assertThatThrownBy(
+            () -> bed.verbs.vms().revert("vm", "plain", new VmRevertSpec(null, true, true)))
         .isInstanceOfSatisfying(
             RefusedException.class, e -> assertThat(e.cure()).contains("Shut the VM down"));
   }
@@ -107,7 +108,7 @@ class MixedVmIT {
     guest.close();
     ServerBed.await(() -> bed.states("b").isEmpty());
 
-    bed.verbs.vms().revert("vm", "memory", new VmRevertSpec(null, false));
+    bed.verbs.vms().revert("vm", "memory", new VmRevertSpec(null, false, true));
     guest = QemuGuest.start(setup().withArguments("-incoming", "defer"));
     bed.verbs.vms().remove("vm");
     register();

@@ -192,7 +192,7 @@ class ServedDiskIT {
         NbdShell _ = new NbdShell(bed.uri("p/a"))) {
       bed.verbs.vms().add("web", "serve:" + bed.sockets.resolve(ServeLink.SOCKET) + "#p/a");
       bed.verbs.vms().snapshot("web", "s", VmSnapshotSpec.PLAIN);
-      assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+      assertThatThrownBy(() -> bed.verbs.snapshots().revertAndDiscard(at("a@s")))
           .isInstanceOfSatisfying(
               RefusedException.class,
               e ->
@@ -227,12 +227,12 @@ class ServedDiskIT {
         client.run("write -P 1 0 64k");
         bed.verbs.snapshots().create(at("a"), "s", SnapshotKindChoice.AUTO);
         client.run("write -P 2 0 64k");
-        assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+        assertThatThrownBy(() -> bed.verbs.snapshots().revertAndDiscard(at("a@s")))
             .isInstanceOf(RefusedException.class)
             .hasMessageContaining("a client of varve serve has disk 'p/a' open")
             .hasMessageContaining("varve vm add NAME --libvirt DOMAIN, or --qmp SOCKET");
       }
-      bed.verbs.snapshots().revert(at("a@s"), null);
+      bed.verbs.snapshots().revertAndDiscard(at("a@s"));
       try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
         client.run("read -P 1 0 64k");
       }
@@ -251,7 +251,7 @@ class ServedDiskIT {
               RefusedException.class,
               e -> assertThat(e.cure()).contains("varve detach p/a --vm VM --live"));
       bed.server.exports().detach("p/a", true);
-      bed.verbs.snapshots().revert(at("a@s"), null);
+      bed.verbs.snapshots().revertAndDiscard(at("a@s"));
       bed.verbs.disks().resize(at("a"), 2 * SIZE, false);
       bed.server.exports().attach("p/a");
       try (NbdShell again = new NbdShell(bed.uri("p/a"))) {

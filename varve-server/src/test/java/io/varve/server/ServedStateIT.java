@@ -58,14 +58,15 @@ class ServedStateIT {
     try (QemuGuest guest = start()) {
       snapshot(guest);
       Files.write(variables, new byte[] {7}, StandardOpenOption.WRITE);
-      assertThatThrownBy(() -> bed.verbs.vms().revert("vm", "s", new VmRevertSpec(null, true)))
+      assertThatThrownBy(
+              () -> bed.verbs.vms().revert("vm", "s", new VmRevertSpec(null, true, true)))
           .hasMessageContaining("has changed since @s")
           .isInstanceOfSatisfying(
               VarveException.class, e -> assertThat(e.code()).isEqualTo(ProblemCode.VM_RUNS));
     }
     bed.verbs.vms().revert("vm", "s", new VmRevertSpec("later", false));
     assertThat(Files.readAllBytes(variables)[0]).isZero();
-    bed.verbs.vms().revert("vm", "later", new VmRevertSpec(null, false));
+    bed.verbs.vms().revert("vm", "later", new VmRevertSpec(null, false, true));
     assertThat(Files.readAllBytes(variables)[0]).isEqualTo((byte) 7);
   }
 
@@ -116,7 +117,7 @@ class ServedStateIT {
         new NbdShell(bed.uri("p/a")).end();
         ServerBed.awaitNoClient(next);
 
-        assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+        assertThatThrownBy(() -> bed.verbs.snapshots().revertAndDiscard(at("a@s")))
             .hasMessageContaining("a client of varve serve has disk 'p/a' open");
       }
     }
@@ -133,7 +134,7 @@ class ServedStateIT {
         client.end();
         ServerBed.awaitNoClient(next);
 
-        bed.verbs.snapshots().revert(at("a@s"), null);
+        bed.verbs.snapshots().revertAndDiscard(at("a@s"));
 
         assertThat(bed.read("a", 0)).isZero();
       }

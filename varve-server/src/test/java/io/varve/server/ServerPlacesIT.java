@@ -100,7 +100,7 @@ class ServerPlacesIT {
           requireLeftAlone(bed);
           client.run("read -P 2 0 64k");
           client.end();
-          bed.verbs.snapshots().revert(at("a@s"), null);
+          bed.verbs.snapshots().revertAndDiscard(at("a@s"));
         }
       }
       bed.verbs.disks().resize(at("a"), 2 * SIZE, false);
@@ -110,7 +110,7 @@ class ServerPlacesIT {
 
   /// The next server has it open for its client, once it has begun.
   private static void requireLeftAlone(ServerBed bed) {
-    assertThatThrownBy(() -> bed.verbs.snapshots().revert(at("a@s"), null))
+    assertThatThrownBy(() -> bed.verbs.snapshots().revertAndDiscard(at("a@s")))
         .isInstanceOf(VarveException.class)
         .hasMessageContaining("varve serve");
     assertThatThrownBy(() -> bed.verbs.disks().resize(at("a"), 2 * SIZE, false))

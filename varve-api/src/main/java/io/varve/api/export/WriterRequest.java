@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.export;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -14,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// | `grow` | `device`, `size` |
 /// | `settle` | |
 /// | `keep` | `disks` |
-/// | `revert` | `vm`, `disks`, `snapshot`, `keepAs` |
+/// | `revert` | `vm`, `disks`, `snapshot`, `keepAs`, `keepUntil` |
 public record WriterRequest(
     String order,
     List<Layer> layers,
@@ -23,6 +25,7 @@ public record WriterRequest(
     @Nullable String vm,
     @Nullable String snapshot,
     @Nullable String keepAs,
+    @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Instant keepUntil,
     @Nullable Long size) {
 
   /// An empty overlay that a disk is to switch to.

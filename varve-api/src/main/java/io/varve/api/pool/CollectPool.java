@@ -6,4 +6,5 @@ import io.varve.api.Doc;
 @Doc("Removes layers that are no longer needed.")
 public record CollectPool(
     @Doc("The pool.") String pool,
-    @Doc("Also remove deleted snapshots that are still recoverable.") boolean now) {}
+    @Doc("Also remove recoverable deleted snapshots, and the states kept to undo reverts.")
+        boolean now) {}

@@ -4,7 +4,7 @@ package io.varve.api.snapshot;
 import io.varve.api.Doc;
 import java.time.Instant;
 
-@Doc("A deleted snapshot that can be recovered.")
+@Doc("A deleted snapshot, or the state before a revert, that can be recovered.")
 public record DeletedSnapshot(
     @Doc("Its disk, as POOL/NAME.") String disk,
     @Doc("The name that it had.") String name,

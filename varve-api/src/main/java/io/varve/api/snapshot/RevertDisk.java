@@ -10,5 +10,8 @@ public record RevertDisk(
         @Nullable String pool,
     @Doc("The name of the disk.") String disk,
     @Doc("The name of the snapshot.") String snapshot,
-    @Doc("First save the current state as a snapshot with this name.") @Nullable String keepAs,
+    @Doc("Keep the current state permanently, as a snapshot with this name.")
+        @Nullable String keepAs,
+    @Doc("Drop the current state. By default it is kept for 24 hours if it has changes.")
+        boolean discard,
     @Doc("Queue the merges and return, instead of running them.") boolean background) {}

@@ -13,6 +13,8 @@ public record RevertPreview(
         boolean discardsChanges,
     @Doc("The snapshot that the disk is based on now; null if it has none.") @Nullable String since,
     @Doc("The data written since then; null for a compute snapshot.") @Nullable Long changedBytes,
-    @Doc("How long discarded changes stay recoverable; 0 if they are lost.")
+    @Doc("How long the revert can be undone; 0 if the changes are lost, or with `keepAs`.")
         long recoverableSeconds,
+    @Doc("Why the current state cannot be kept, so that its changes are lost.")
+        @Nullable String undoProblem,
     @Doc("The VMs that have this disk. Their other disks are not reverted.") List<String> vms) {}

@@ -18,7 +18,10 @@ public record RevertedDisk(
     @Doc("The jobs that were run or queued, in their current state.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         List<Job> jobResults,
-    @Doc("The previous state, if the pool has a grace period.") List<DeletedSnapshot> recoverable,
+    @Doc("The previous state of each disk, if it is kept until it expires.")
+        List<DeletedSnapshot> recoverable,
+    @Doc("A revert to this snapshot undoes this one; null if there is none.")
+        @Nullable String undoSnapshot,
     @Doc(
             "Present if another program had modified the snapshot's file: when that last "
                 + "happened.")

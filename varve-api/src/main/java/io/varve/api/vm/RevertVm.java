@@ -13,7 +13,10 @@ public record RevertVm(
     @Doc("The VM.") String vm,
     @Doc("The snapshot.") String snapshot,
     @Doc("Reset a running guest and boot it from the snapshot.") boolean restart,
-    @Doc("First save the current state as a snapshot with this name.") @Nullable String keepAs,
+    @Doc("Keep the current state permanently, as a snapshot with this name.")
+        @Nullable String keepAs,
+    @Doc("Drop the current state. By default it is kept for 24 hours if it has changes.")
+        boolean discard,
     @Doc("Queue the resulting merges and return.") boolean background,
     @Doc("Power a running guest off, and resume it from the snapshot's memory. Needs libvirt.")
         boolean resume,

@@ -13,8 +13,10 @@ public record RevertVmGroup(
     @Doc("The VMs, which must be on one host.") List<String> vms,
     @Doc("The snapshot.") String snapshot,
     @Doc("Reset the running guests and boot them from the snapshot.") boolean restart,
-    @Doc("First save the current state of each VM as a snapshot with this name.")
+    @Doc("Keep the current state of each VM permanently, as a snapshot with this name.")
         @Nullable String keepAs,
+    @Doc("Drop the current state. By default it is kept for 24 hours if it has changes.")
+        boolean discard,
     @Doc("Queue the resulting merges and return.") boolean background,
     @Doc("Also restore the libvirt definitions that were stored with the snapshot.") @AdminOnly
         boolean restoreDefinition,

@@ -8,6 +8,7 @@ import io.varve.api.snapshot.DeletedSnapshot;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 @Doc("A VM after a revert.")
 public record RevertedVm(
@@ -20,7 +21,10 @@ public record RevertedVm(
     @Doc("True if the VM has a disk on external storage.") boolean externalStorage,
     @Doc("The new active layer of each disk, by address. Empty for a compute snapshot.")
         Map<String, String> activeFiles,
-    @Doc("The previous state, if the pools have a grace period.") List<DeletedSnapshot> recoverable,
+    @Doc("The previous state of each disk, if it is kept until it expires.")
+        List<DeletedSnapshot> recoverable,
+    @Doc("A revert to this snapshot undoes this one; null if there is none.")
+        @Nullable String undoSnapshot,
     @Doc("How long the revert took, without its jobs.") long durationMicros,
     @Doc("What `restoreDefinition` dropped or changed.") List<DefinitionChange> definitionChanges,
     @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {}

@@ -16,8 +16,10 @@ public record VmRevertPreview(
         VmRevertEffect effect,
     @Doc("True if the guest is interrupted or changes are discarded; ask the user first.")
         boolean needsConfirmation,
-    @Doc("How long discarded changes stay recoverable; 0 if they are lost.")
+    @Doc("How long the revert can be undone; 0 if the changes are lost, or with `keepAs`.")
         long recoverableSeconds,
+    @Doc("Why the current state cannot be kept, so that its changes are lost.")
+        @Nullable String undoProblem,
     @Doc("Memory that is copied with the guest paused.") long memoryPauseBytes,
     @Doc("What `restoreDefinition` would drop or change.") List<DefinitionChange> definitionChanges,
     @Doc("True if changes since the last snapshot would be discarded.") boolean discardsChanges,

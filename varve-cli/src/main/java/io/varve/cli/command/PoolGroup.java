@@ -331,9 +331,7 @@ final class PoolGroup {
     @Parameters(paramLabel = "POOL")
     String name = "";
 
-    @Option(
-        names = "--now",
-        description = "also remove deleted snapshots that are still recoverable")
+    @Option(names = "--now", description = "also remove what is kept to undo deletes and reverts")
     boolean now;
 
     @Override

@@ -26,6 +26,7 @@ import io.varve.cli.text.Table.Column;
 import io.varve.cli.text.Words;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.text.Count;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import java.util.ArrayList;
@@ -304,8 +305,9 @@ final class SnapshotGroup {
       aliases = "rollback",
       description = {
         "Reverts a disk to a snapshot. All other snapshots are kept, including newer ones.",
-        "Changes since the last snapshot are lost, unless --keep-as saves them or the pool has",
-        "a grace period ('varve pool set').",
+        "Changes since the last snapshot are kept for 24 hours, and the output has the command"
+            + " that",
+        "undoes the revert. It says so if they cannot be kept, as on a full file system.",
         "",
         "Stop the VM first, or use 'varve vm revert'.",
       },
@@ -321,11 +323,7 @@ final class SnapshotGroup {
     @Parameters(index = "1", arity = "0..1", hidden = true)
     @Nullable String name;
 
-    @Option(
-        names = "--keep-as",
-        paramLabel = "NAME",
-        description = "first save the current state as a snapshot with this name")
-    @Nullable String keepAs;
+    @Mixin RevertText.Keeping keeping = new RevertText.Keeping();
 
     @Option(
         names = {"--background", "--no-wait"},
@@ -334,6 +332,8 @@ final class SnapshotGroup {
 
     @Override
     void run(Session session) throws Exception {
+      keeping.check();
+      String keepAs = keeping.keepAs;
       DiskAddress address = address(snapshot, name);
       RevertDisk request =
           new RevertDisk(
@@ -341,6 +341,7 @@ final class SnapshotGroup {
               address.disk(),
               nameOf(address),
               keepAs,
+              keeping.discard,
               session.queuesJobs(background));
       if (keepAs == null && session.asks()) {
         RevertPreview preview = session.call(SnapshotOperations.PREVIEW_REVERT, request);
@@ -366,7 +367,14 @@ final class SnapshotGroup {
                     request.snapshot(),
                     ChangedSnapshot.line(session, reverted.snapshotWritten(), disk.pool())));
       }
-      lines.addAll(RevertText.recoverable(session, reverted.recoverable()));
+      if (reverted.undoSnapshot() != null) {
+        lines.add(
+            RevertText.undo(
+                session,
+                reverted.recoverable(),
+                "varve snapshot revert "
+                    + ShellWord.of(disk.address() + "@" + reverted.undoSnapshot())));
+      }
       session.answer(reverted, lines);
       JobText.finish(session, reverted.jobResults(), background);
     }
@@ -377,7 +385,7 @@ final class SnapshotGroup {
               preview.disk(),
               preview.snapshot(),
               preview.since() == null ? "it was created" : "@" + preview.since(),
-              RevertText.fate(preview.recoverableSeconds()),
+              RevertText.fate(preview.recoverableSeconds(), preview.undoProblem()),
               PreviewText.sentences(
                   preview.vms().stream().map("the disk belongs to VM '%s'"::formatted).toList()));
     }

@@ -239,8 +239,8 @@ final class VmSnapshots {
       aliases = "rollback",
       description = {
         "Reverts the disks of a VM to a snapshot.",
-        "Changes since the last snapshot are lost, unless --keep-as saves them. A running"
-            + " VM needs --restart or --resume.",
+        "The current state is kept for 24 hours if it has changes, and the output has the command"
+            + " that undoes the revert. A running VM needs --restart or --resume.",
       },
       footer = {
         "  varve vm revert shop@before-upgrade --dry-run",
@@ -251,7 +251,15 @@ final class VmSnapshots {
       })
   @OptionGroup(
       title = "Common options",
-      options = {"--restart", "--keep-as", "--dry-run"})
+      options = {"--restart", "--dry-run"})
+  @OptionGroup(
+      title = "Undo",
+      options = {"--keep-as", "--discard"},
+      text =
+          "The current state becomes the snapshot before-revert-HHMM. It is not replicated or"
+              + " backed up, and upkeep deletes it early if space is short. If it cannot be kept,"
+              + " as on a full file system, the preview says so and the revert continues without"
+              + " it.")
   @OptionGroup(
       title = "What is reverted",
       options = {"--restore-definition", "--trust-definition", "--background"},
@@ -292,11 +300,7 @@ final class VmSnapshots {
     @Parameters(index = "1", arity = "0..1", hidden = true)
     @Nullable String name;
 
-    @Option(
-        names = "--keep-as",
-        paramLabel = "NAME",
-        description = "first save the current state as a snapshot with this name")
-    @Nullable String keepAs;
+    @Mixin RevertText.Keeping keeping = new RevertText.Keeping();
 
     @Option(names = "--restart", description = "reboot a running guest from the snapshot")
     boolean restart;
@@ -348,6 +352,7 @@ final class VmSnapshots {
 
     @Override
     void run(Session session) throws Exception {
+      keeping.check();
       Point given = Point.of(snapshot, name);
       VmListArgument list = VmListArgument.of(session, given.vm());
       if (list.isList()) {
@@ -359,7 +364,8 @@ final class VmSnapshots {
       RevertVm request =
           RevertVm.of(point.vm(), point.snapshot())
               .restart(restart)
-              .keepAs(keepAs)
+              .keepAs(keeping.keepAs)
+              .discard(keeping.discard)
               .background(session.queuesJobs(background))
               .resume(resume)
               .restoreDefinition(definition)
@@ -377,7 +383,7 @@ final class VmSnapshots {
         return;
       }
       RevertedVm reverted = session.call(VmOperations.REVERT, request);
-      session.answer(reverted, lines(session, reverted, point.snapshot()));
+      session.answer(reverted, lines(session, List.of(reverted), point.snapshot()));
       JobText.finish(session, reverted.jobResults(), background);
     }
 
@@ -392,7 +398,8 @@ final class VmSnapshots {
               list.vms(),
               snapshotName,
               restart,
-              keepAs,
+              keeping.keepAs,
+              keeping.discard,
               session.queuesJobs(background),
               definition,
               trust,
@@ -405,11 +412,7 @@ final class VmSnapshots {
           || session.confirmed(
               preview.vms().stream().map(this::question).collect(Collectors.joining(" ")))) {
         RevertedVmGroup reverted = session.call(VmGroupOperations.REVERT, request);
-        session.answer(
-            reverted,
-            reverted.vms().stream()
-                .flatMap(vm -> lines(session, vm, snapshotName).stream())
-                .toList());
+        session.answer(reverted, lines(session, reverted.vms(), snapshotName));
         JobText.finish(
             session,
             reverted.vms().stream().flatMap(vm -> vm.jobResults().stream()).toList(),
@@ -452,12 +455,12 @@ final class VmSnapshots {
       if (preview.problem() != null) {
         lines.add("  warning: " + preview.problem());
       }
-      if (keepAs != null) {
-        lines.add("  the current state would be kept as @" + keepAs);
+      if (keeping.keepAs != null) {
+        lines.add("  the current state would be kept as @" + keeping.keepAs);
       } else if (preview.discardsChanges()) {
         lines.add(
             "  what was written since the last snapshot "
-                + RevertText.fate(preview.recoverableSeconds()));
+                + RevertText.fate(preview.recoverableSeconds(), preview.undoProblem()));
       }
       return lines;
     }
@@ -497,7 +500,7 @@ final class VmSnapshots {
           };
       String lost =
           " What was written since the last snapshot "
-              + RevertText.fate(preview.recoverableSeconds())
+              + RevertText.fate(preview.recoverableSeconds(), preview.undoProblem())
               + ".";
       long dropped = preview.definitionChanges().size();
       String replaced =
@@ -517,7 +520,14 @@ final class VmSnapshots {
               ? ""
               : " " + preview.problem())
           + (definition ? replaced : "")
-          + (keepAs == null ? lost : "");
+          + (keeping.keepAs == null ? lost : "");
+    }
+
+    private List<String> lines(Session session, List<RevertedVm> vms, String snapshot) {
+      List<String> lines = new ArrayList<>();
+      vms.forEach(vm -> lines.addAll(lines(session, vm, snapshot)));
+      lines.addAll(RevertText.undoVms(session, vms, definition ? " --restore-definition" : ""));
+      return lines;
     }
 
     private List<String> lines(Session session, RevertedVm reverted, String snapshot) {
@@ -543,10 +553,10 @@ final class VmSnapshots {
       reverted
           .activeFiles()
           .forEach((disk, file) -> lines.addAll(NewFile.lines(disk, PoolKind.VIRTUAL, file)));
-      if (vm.snapshots().stream().anyMatch(each -> each.name().equals(keepAs))) {
-        lines.add("  the previous state is kept as @" + keepAs);
+      if (vm.snapshots().stream().anyMatch(each -> each.name().equals(keeping.keepAs))) {
+        lines.add("  the previous state is kept as @" + keeping.keepAs);
       }
-      lines.addAll(RevertText.recoverable(session, reverted.recoverable()));
+
       if (reverted.resumable()) {
         lines.add(resumeHint(reverted, snapshot));
       }

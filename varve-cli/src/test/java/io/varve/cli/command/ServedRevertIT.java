@@ -158,7 +158,7 @@ class ServedRevertIT {
       long then = numbers("s");
       guest.awaitProgress();
       long last = guest.wrote();
-      assertThatThrownBy(() -> varve.snapshots().revert(DiskAddress.parse("p/a@s"), null))
+      assertThatThrownBy(() -> varve.snapshots().revertAndDiscard(DiskAddress.parse("p/a@s")))
           .isInstanceOfSatisfying(
               VarveException.class,
               e -> assertThat(e.cure()).contains("varve vm revert web@s --restart"));
@@ -186,7 +186,7 @@ class ServedRevertIT {
 
   private void revertToTheEndOfTheServer() {
     try {
-      varve.vms().revert("web", "s", new VmRevertSpec(null, true));
+      varve.vms().revert("web", "s", new VmRevertSpec(null, true, true));
     } catch (VarveException _) {
       // It was killed.
     }

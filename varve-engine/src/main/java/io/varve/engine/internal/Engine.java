@@ -56,6 +56,7 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.view.DirectVms;
+import io.varve.engine.view.DiskRollbacks;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Internals;
@@ -293,6 +294,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public VmRollbacks rollbacks() {
     return vm.vms.rollbacks();
+  }
+
+  @Override
+  public DiskRollbacks diskRollbacks() {
+    return vm.snapshots;
   }
 
   @Override

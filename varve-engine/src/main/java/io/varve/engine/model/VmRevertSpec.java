@@ -5,8 +5,27 @@ import org.jspecify.annotations.Nullable;
 
 /// Options for reverting a VM.
 ///
-/// @param keepAs the name of a snapshot that preserves the disks' current state; null to discard it
+/// By default a replaced state that has changes is kept as the snapshot `before-revert-HHMM`, which
+/// expires after 24 hours. If that is not possible, as on a full file system, the state is lost,
+/// and the [io.varve.engine.ProgressListener] gets a warning.
+///
+/// @param keepAs keep the replaced state permanently, as a snapshot with this name
 /// @param restart restart a running VM from the snapshot; if false, a running VM is refused
-public record VmRevertSpec(@Nullable String keepAs, boolean restart) {
+/// @param discard do not keep the replaced state
+public record VmRevertSpec(@Nullable String keepAs, boolean restart, boolean discard) {
   public static final VmRevertSpec PLAIN = new VmRevertSpec(null, false);
+
+  /// For a VM that is off, and whose present state is not needed.
+  public static final VmRevertSpec DISCARD = new VmRevertSpec(null, false, true);
+
+  /// @throws IllegalArgumentException if the state is to be both kept and discarded
+  public VmRevertSpec {
+    if (keepAs != null && discard) {
+      throw new IllegalArgumentException("keepAs and discard exclude each other");
+    }
+  }
+
+  public VmRevertSpec(@Nullable String keepAs, boolean restart) {
+    this(keepAs, restart, false);
+  }
 }

@@ -2,6 +2,7 @@
 package io.varve.engine.serve;
 
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -61,8 +62,13 @@ public interface GuestHost {
 
   /// Atomically reverts disks that no process has open.
   ///
-  /// @param keepAs see [io.varve.engine.model.VmRevertSpec]
-  void revert(String vm, List<String> disks, String snapshot, @Nullable String keepAs);
+  /// @param keepAs see [io.varve.engine.vm.ServingWriter#revert]
+  void revert(
+      String vm,
+      List<String> disks,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil);
 
   /// Returns the disks' active layers, after recovering any interrupted operations.
   List<Path> files(List<String> disks);

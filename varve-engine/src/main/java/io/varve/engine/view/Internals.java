@@ -101,6 +101,8 @@ public interface Internals {
 
   VmRollbacks rollbacks();
 
+  DiskRollbacks diskRollbacks();
+
   VmTemplates templates();
 
   VmGroups groups();

@@ -2,6 +2,7 @@
 package io.varve.engine.vm;
 
 import io.varve.engine.vm.VmDescription.Survey;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -108,8 +109,11 @@ public interface RunningVm extends DiskWriter, GuestControl {
   ///
   /// @param vm its registered name
   /// @param keepAs the name of a snapshot that preserves the disks' current state, or null
+  /// @param keepUntil when that snapshot expires, or null
   /// @return false if the caller must revert the disks and call [#restartOn]
-  default boolean revert(String vm, String snapshot, @Nullable String keepAs) throws VmException {
+  default boolean revert(
+      String vm, String snapshot, @Nullable String keepAs, @Nullable Instant keepUntil)
+      throws VmException {
     return false;
   }
 

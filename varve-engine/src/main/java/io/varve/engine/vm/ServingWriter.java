@@ -2,6 +2,7 @@
 package io.varve.engine.vm;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -41,7 +42,13 @@ public interface ServingWriter extends DiskWriter {
   /// Reverts the disks of a running VM and resets its guest. Completes even if the caller exits.
   ///
   /// @param keepAs the name of a snapshot of the current state, or null
-  void revert(String vm, List<String> disks, String snapshot, @Nullable String keepAs)
+  /// @param keepUntil when that snapshot expires, or null
+  void revert(
+      String vm,
+      List<String> disks,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil)
       throws VmException;
 
   @Override

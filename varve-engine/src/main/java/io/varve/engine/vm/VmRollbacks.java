@@ -5,6 +5,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Undo;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -12,17 +14,42 @@ import org.jspecify.annotations.Nullable;
 /// Reverts a VM, optionally with its memory or its stored definition. Every method may be called
 /// from any thread and throws [io.varve.engine.VarveException].
 public interface VmRollbacks {
-  /// @param keepAs first saves the current disks under this name
+  /// @param keepAs first saves the current state under this name
+  /// @param keepUntil when that snapshot expires. Without `keepAs`, the revert chooses a name, and
+  ///   keeps the state only if it has changes and can be kept. If both are null, it is discarded
   /// @param resume starts the guest from the snapshot's memory
   /// @param restart boots the guest if it was running
   /// @param definition replaces the VM's definition with the snapshot's
   /// @param trusted skips the allow-list for a definition from a replica or a shared pool
   record Spec(
       @Nullable String keepAs,
+      @Nullable Instant keepUntil,
       boolean resume,
       boolean restart,
       boolean definition,
-      boolean trusted) {}
+      boolean trusted) {
+    /// Keeps the replaced state permanently, or not at all.
+    public Spec(
+        @Nullable String keepAs,
+        boolean resume,
+        boolean restart,
+        boolean definition,
+        boolean trusted) {
+      this(keepAs, null, resume, restart, definition, trusted);
+    }
+
+    /// True if the revert decides whether and under which name it keeps the replaced state.
+    public boolean keepsByDefault() {
+      return keepAs == null && keepUntil != null;
+    }
+
+    /// The same request with that decision made.
+    ///
+    /// @param name null to keep nothing
+    public Spec keeping(@Nullable String name) {
+      return new Spec(name, name == null ? null : keepUntil, resume, restart, definition, trusted);
+    }
+  }
 
   /// What a revert does to the guest.
   enum Effect {
@@ -33,7 +60,7 @@ public interface VmRollbacks {
   }
 
   /// @param changes how the restored definition differs from the stored one
-  record Outcome(VmView vm, Effect effect, List<VmCloneChange> changes) {}
+  record Outcome(VmView vm, Effect effect, List<VmCloneChange> changes, Undo undo) {}
 
   /// @param changes those that [#run] would make to the stored definition
   /// @param excluded the disks that would not be reverted
@@ -44,7 +71,8 @@ public interface VmRollbacks {
       List<VmCloneChange> changes,
       List<ExcludedDisk> excluded,
       List<String> warnings,
-      @Nullable VarveException refusal) {}
+      @Nullable VarveException refusal,
+      Undo undo) {}
 
   /// Returns the VM as [io.varve.engine.Vms#show] does, but does not update its record.
   VmView inspect(String vm);
@@ -55,6 +83,10 @@ public interface VmRollbacks {
   ///
   /// @throws io.varve.engine.NotFoundException if the VM has no such snapshot
   Preview preview(String vm, String snapshot, Spec spec);
+
+  /// Why a revert to a snapshot that is yet to be fetched could not keep the VM's present state;
+  /// null if it could.
+  @Nullable String undoObstacle(String vm);
 
   /// Reverts the VM, and powers it off and starts it if that is needed. After a failure the VM may
   /// be off. After a crash, the next operation on the VM completes the revert or rolls it back.

@@ -11,6 +11,7 @@ import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -126,7 +127,12 @@ public final class FakeExports implements ServerEndpoint, ServingWriter {
 
   /// Only records the request.
   @Override
-  public void revert(String vm, List<String> disks, String snapshot, @Nullable String keepAs) {
+  public void revert(
+      String vm,
+      List<String> disks,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil) {
     guest.tell("reset by the server");
   }
 }

@@ -4,6 +4,7 @@ package io.varve.engine.vm;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.ServerEndpoint;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -50,7 +51,12 @@ record FakeServer(FakeVm vm) implements ServerEndpoint, ServingWriter {
   public void reserve(List<String> disks) {}
 
   @Override
-  public void revert(String name, List<String> disks, String snapshot, @Nullable String keepAs) {
+  public void revert(
+      String name,
+      List<String> disks,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil) {
     throw new UnsupportedOperationException();
   }
 }

@@ -3,6 +3,9 @@ package io.varve.ops.health;
 
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
+import io.varve.api.snapshot.RevertDisk;
+import io.varve.api.vm.RevertVm;
+import io.varve.api.vm.RevertVmGroup;
 import io.varve.backup.Repositories;
 import io.varve.engine.VarveException;
 import io.varve.engine.text.Count;
@@ -52,11 +55,7 @@ public final class DeferredWork {
   }
 
   public DeferredWork(OperationContext command, Record request, Rules rules) {
-    this(
-        command,
-        UpkeepTimer.of(command.home()),
-        RecordFields.value(request, "expires") != null,
-        rules);
+    this(command, UpkeepTimer.of(command.home()), setsExpiry(request), rules);
   }
 
   DeferredWork(OperationContext command, UpkeepTimer timer, boolean setsExpiry, Rules rules) {
@@ -64,6 +63,14 @@ public final class DeferredWork {
     this.command = command;
     this.setsExpiry = setsExpiry;
     this.timer = timer;
+  }
+
+  /// A revert gives one to the state that it replaces.
+  private static boolean setsExpiry(Record request) {
+    return switch (request) {
+      case RevertDisk _, RevertVm _, RevertVmGroup _ -> true;
+      default -> RecordFields.value(request, "expires") != null;
+    };
   }
 
   /// Call it before the command's first change.

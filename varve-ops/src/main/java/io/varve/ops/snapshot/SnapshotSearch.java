@@ -9,6 +9,7 @@ import io.varve.api.snapshot.SnapshotMatch;
 import io.varve.api.snapshot.SnapshotMatchList;
 import io.varve.api.snapshot.SnapshotOrder;
 import io.varve.api.snapshot.SnapshotSelection;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.history.Chronology;
 import io.varve.engine.history.Timestamps;
@@ -30,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Finds snapshots across disks by pattern and age.
@@ -117,6 +119,15 @@ final class SnapshotSearch {
     List<String> selected = new ArrayList<>();
     List<String> skipped = new ArrayList<>();
     for (List<FoundSnapshot> all : byDisk.values()) {
+      if (keep != null) {
+        // The state that a revert has kept expires by itself, and must not displace a snapshot.
+        Set<UUID> undo =
+            context
+                .internals()
+                .diskRollbacks()
+                .undoSnapshots(DiskAddress.parseDisk(all.getFirst().view().disk()));
+        all.removeIf(each -> undo.contains(each.view().id()));
+      }
       Chronology<FoundSnapshot> dates =
           new Chronology<>(
               all, each -> each.view().created(), context.clock().instant().plus(Timestamps.SKEW));

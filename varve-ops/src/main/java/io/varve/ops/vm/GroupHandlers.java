@@ -75,6 +75,7 @@ public final class GroupHandlers {
     return RevertVm.of(vm, group.snapshot())
         .restart(group.restart())
         .keepAs(group.keepAs())
+        .discard(group.discard())
         .background(group.background())
         .restoreDefinition(group.restoreDefinition())
         .trustDefinition(group.trustDefinition())

@@ -35,9 +35,9 @@ final class OriginalRevert {
   private final Timeline.@Nullable Copy copy;
 
   OriginalRevert(RevertVm request, OperationContext context) throws IOException {
-    if (request.restart() || request.resume() || request.keepAs() != null) {
+    if (request.restart() || request.resume() || request.keepAs() != null || request.discard()) {
       throw ApiException.usage(
-          "`toOriginal` excludes `restart`, `resume` and `keepAs`",
+          "`toOriginal` excludes `restart`, `resume`, `keepAs` and `discard`",
           "omit them, and shut the VM down; its present state is always kept");
     }
     this.request = request;
@@ -99,6 +99,7 @@ final class OriginalRevert {
         VmRevertEffect.NONE,
         true,
         0,
+        null,
         0,
         plan.changes(),
         false,
@@ -123,6 +124,7 @@ final class OriginalRevert {
         false,
         Map.of(),
         List.of(),
+        null,
         time.micros(),
         restored.changes(),
         restored.images());

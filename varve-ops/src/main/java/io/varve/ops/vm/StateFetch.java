@@ -22,7 +22,6 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -94,7 +93,7 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
   }
 
   /// @param changed a disk has changed since its last snapshot
-  VmRevertPreview preview(boolean changed, Duration recoverable) {
+  VmRevertPreview preview(boolean changed, long recoverableSeconds, @Nullable String undoProblem) {
     List<String> disks =
         context.internals().restores().histories().previewFetch(vm, copy.inventory(), copy.state());
     List<ExcludedDisk> excluded = new ArrayList<>(vm.excluded());
@@ -118,7 +117,8 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
         request.snapshot(),
         refusal == null ? effect() : VmRevertEffect.REFUSED,
         refusal == null && (active || discards || request.restoreDefinition()),
-        recoverable.toSeconds(),
+        recoverableSeconds,
+        discards ? undoProblem : null,
         0,
         List.of(),
         discards,

@@ -25,14 +25,16 @@ import io.varve.ops.Problems;
 import io.varve.ops.Stopwatch;
 import io.varve.ops.job.QueuedJobs;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.snapshot.PreRevertState;
+import io.varve.ops.snapshot.Undos;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// One revert of a VM, or its preview.
 final class VmReverts {
@@ -41,7 +43,7 @@ final class VmReverts {
   private final Varve varve;
   private final VmView before;
   private final List<DiskView> disks;
-  private final PreRevertState state;
+  private final @Nullable Instant keepUntil;
   private final long pauseBytes;
 
   VmReverts(RevertVm request, OperationContext context) {
@@ -56,13 +58,14 @@ final class VmReverts {
         || !Objects.requireNonNullElse(request.exclude(), List.of()).isEmpty()) {
       throw ApiException.usage("`exclude` and `allowDamage` need `toOriginal`", "omit them");
     }
+    this.keepUntil = Undos.keepUntil(context, request.keepAs(), request.discard());
     this.request = request;
     this.context = context;
     this.varve = context.varve();
     this.before =
         VmHandlers.audited(Internals.of(varve).rollbacks().inspect(request.vm()), context);
     this.disks = disks(before);
-    this.state = new PreRevertState(varve, disks);
+
     boolean mayResume =
         VmResults.isActive(before) && !request.restart() && hasMemory(before) && isCompute();
     this.pauseBytes = mayResume ? varve.vms().standstillBytes(request.vm()) : 0;
@@ -103,6 +106,7 @@ final class VmReverts {
   VmRollbacks.Spec spec() {
     return new VmRollbacks.Spec(
         request.keepAs(),
+        keepUntil,
         request.resume(),
         request.restart(),
         request.restoreDefinition(),
@@ -123,7 +127,12 @@ final class VmReverts {
   VmRevertPreview preview(boolean starts) throws IOException {
     StateFetch fetch = StateFetch.of(context, request, before);
     if (fetch != null) {
-      return fetch.preview(disks.stream().anyMatch(DiskView::changedSince), state.recoverableFor());
+      String obstacle =
+          keepUntil == null ? null : context.internals().rollbacks().undoObstacle(request.vm());
+      return fetch.preview(
+          disks.stream().anyMatch(DiskView::changedSince),
+          Undos.recoverableSeconds(keepUntil, obstacle),
+          obstacle);
     }
     VmRollbacks.Preview plan =
         Internals.of(varve).rollbacks().preview(request.vm(), request.snapshot(), spec());
@@ -131,7 +140,10 @@ final class VmReverts {
         starts && plan.effect() == VmRollbacks.Effect.NONE
             ? VmRevertEffect.RESTART
             : VmRevertEffect.valueOf(plan.effect().name());
-    boolean discards = request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince);
+    String obstacle = plan.undo().obstacle();
+    boolean discards =
+        obstacle != null
+            || (request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince));
     boolean confirm =
         effect != VmRevertEffect.REFUSED
             && (VmResults.isActive(before) || discards || request.restoreDefinition());
@@ -141,7 +153,8 @@ final class VmReverts {
         request.snapshot(),
         effect,
         confirm,
-        isCompute() ? 0 : state.recoverableFor().toSeconds(),
+        Undos.recoverableSeconds(keepUntil, obstacle),
+        obstacle,
         pauseBytes,
         VmResults.changes(plan.changes()),
         discards || (request.keepAs() == null && VmResults.isActive(before)),
@@ -169,7 +182,8 @@ final class VmReverts {
     reverted.stream()
         .filter(disk -> disk.poolKind() == PoolKind.VIRTUAL && !isCompute())
         .forEach(disk -> files.put(disk.address(), disk.file().toString()));
-    List<DeletedSnapshot> recoverable = state.recoverable();
+    List<DeletedSnapshot> recoverable =
+        Undos.recoverable(varve, VmResults.disksInPools(after), outcome.undo());
     return new RevertedVm(
         VmResults.of(after),
         jobs,
@@ -179,6 +193,7 @@ final class VmReverts {
         reverted.stream().anyMatch(disk -> disk.poolKind() != PoolKind.VIRTUAL),
         files,
         recoverable,
+        outcome.undo().snapshot(),
         micros,
         VmResults.changes(outcome.changes()),
         List.of());

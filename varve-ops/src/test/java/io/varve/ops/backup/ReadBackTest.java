@@ -225,7 +225,7 @@ class ReadBackTest {
     damageChunk(1);
     assertThat(bed.check(true).ok()).isTrue();
 
-    bed.ops.varve().snapshots().revert(DiskAddress.parse("main/shop@monday"), null);
+    bed.ops.varve().snapshots().revertAndDiscard(DiskAddress.parse("main/shop@monday"));
     bed.backUp("shop", "all", null, true);
 
     assertResticRestoresAllAfterAPrune();

@@ -210,7 +210,7 @@ class AdditionalBackupTest {
     upkeep();
     String today = backups().getLast();
     work();
-    bed.varve().vms().revert("shop", yesterday, VmRevertSpec.PLAIN);
+    bed.varve().vms().revert("shop", yesterday, VmRevertSpec.DISCARD);
     upkeep();
 
     assertThat(backups()).containsExactly(today, yesterday);

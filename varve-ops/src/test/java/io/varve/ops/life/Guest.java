@@ -153,7 +153,7 @@ final class Guest {
   }
 
   void revert(String snapshot) {
-    host.varve.vms().revert(name, snapshot, VmRevertSpec.PLAIN);
+    host.varve.vms().revert(name, snapshot, VmRevertSpec.DISCARD);
     state = state.revertedTo(snapshots.get(snapshot));
   }
 

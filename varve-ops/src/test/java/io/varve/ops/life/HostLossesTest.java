@@ -197,7 +197,7 @@ final class HostLossesTest {
     assertThat(bed.restore(request)).isEmpty();
 
     // A revert abandons what the restore has produced.
-    bed.host.varve.vms().revert("app", "before-restore", VmRevertSpec.PLAIN);
+    bed.host.varve.vms().revert("app", "before-restore", VmRevertSpec.DISCARD);
     assertThat(bed.domain("app").read()).isEqualTo(bad.get("app"));
     assertThat(bed.restore(request)).containsExactly("app");
     bed.assertProtected();

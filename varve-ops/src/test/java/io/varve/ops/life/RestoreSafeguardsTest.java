@@ -206,7 +206,7 @@ class RestoreSafeguardsTest {
     work(3);
     replace();
     assertThat(snapshots("a")).containsExactly("sent", "before-restore", "before-restore-2");
-    varve.vms().revert("web", "before-restore", VmRevertSpec.PLAIN);
+    varve.vms().revert("web", "before-restore", VmRevertSpec.DISCARD);
     assertThat(web.read()).isEqualTo(former);
     assertThat(folder.resolve("main/set-aside")).doesNotExist();
   }

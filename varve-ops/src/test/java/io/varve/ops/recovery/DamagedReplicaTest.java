@@ -129,7 +129,7 @@ class DamagedReplicaTest {
 
   @Test
   void verifyingAllFailsIfASnapshotOnASideBranchIsUnreadable() throws IOException {
-    bed.varve().snapshots().revert(DiskAddress.parse("main/shop@first"), null);
+    bed.varve().snapshots().revertAndDiscard(DiskAddress.parse("main/shop@first"));
     bed.call(
         CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false, false));
     damage("second", HEADER);
@@ -192,7 +192,7 @@ class DamagedReplicaTest {
 
   @Test
   void damageInAnAbandonedBranchCostsOnlyThatBranch() throws IOException {
-    bed.varve().snapshots().revert(DiskAddress.parse("main/shop@first"), null);
+    bed.varve().snapshots().revertAndDiscard(DiskAddress.parse("main/shop@first"));
     send();
     rot("second");
     RestoredVm restored = restore(null);
@@ -230,7 +230,7 @@ class DamagedReplicaTest {
     rot("first");
     assertThat(restore("second", "new", true).snapshots()).containsExactly("second", "third");
     assertThat(restoredBlock(0)).containsOnly(0);
-    bed.varve().snapshots().revert(DiskAddress.parse("new/shop@third"), null);
+    bed.varve().snapshots().revertAndDiscard(DiskAddress.parse("new/shop@third"));
     assertThat(restoredBlock(0)).containsOnly(7);
     assertThat(restoredBlock(1 << 20)).containsOnly(7);
   }

@@ -109,7 +109,7 @@ class SelectionDeleteTest {
     snapshot("a@root", 0, 1);
     snapshot("a@base", 0, 8);
     bed.varve().clones().fast(DiskAddress.parse("a@base"), "b");
-    bed.varve().snapshots().revert(DiskAddress.parse("a@root"), null);
+    bed.varve().snapshots().revertAndDiscard(DiskAddress.parse("a@root"));
     snapshot("b@one", 2, 2);
     bed.write("b", 0, 3 * BLOCK);
     DeleteSnapshots request = selection("b@one", "a@base");

@@ -23,7 +23,6 @@ import io.varve.ops.OpsBed;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -103,21 +102,22 @@ class SnapshotHandlersTest {
   @Test
   void aRevertPreviewNamesWhatIsLostAndChangesNothing() {
     take("s", null);
-    RevertDisk revert = new RevertDisk("p", "a", "s", null, false);
+    RevertDisk revert = new RevertDisk("p", "a", "s", null, false, false);
     assertThat(bed.call(SnapshotOperations.PREVIEW_REVERT, revert).discardsChanges()).isFalse();
     bed.write("a", 0, 128 << 10);
 
     assertThat(bed.call(SnapshotOperations.PREVIEW_REVERT, revert))
-        .isEqualTo(new RevertPreview("p/a", "s", true, "s", 128L << 10, 0, List.of()));
+        .isEqualTo(new RevertPreview("p/a", "s", true, "s", 128L << 10, 86_400, null, List.of()));
     assertThat(
             bed.call(
-                    SnapshotOperations.PREVIEW_REVERT, new RevertDisk("p", "a", "s", "keep", false))
+                    SnapshotOperations.PREVIEW_REVERT,
+                    new RevertDisk("p", "a", "s", "keep", false, false))
                 .discardsChanges())
         .isFalse();
 
-    bed.varve().pools().setUndelete("p", Duration.ofHours(1));
-    assertThat(bed.call(SnapshotOperations.PREVIEW_REVERT, revert).recoverableSeconds())
-        .isEqualTo(3600);
+    RevertDisk discarding = new RevertDisk("p", "a", "s", null, true, false);
+    assertThat(bed.call(SnapshotOperations.PREVIEW_REVERT, discarding).recoverableSeconds())
+        .isZero();
     assertThat(bed.call(SnapshotOperations.REVERT, revert).recoverable()).hasSize(1);
   }
 

@@ -76,7 +76,8 @@ public final class WriterHandlers {
               required("vm", request.vm()),
               request.disks(),
               required("snapshot", request.snapshot()),
-              request.keepAs());
+              request.keepAs(),
+              request.keepUntil());
       default ->
           throw new ApiException(
               Problem.of(404, "not-found", "there is no request '" + request.order() + "'", null));

@@ -20,6 +20,7 @@ import io.varve.server.remote.NotConnectedException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +67,7 @@ final class RemoteWriter implements ServingWriter {
       throws VmException {
     return send(
         ExportOperations.WRITER,
-        new WriterRequest(order, layers, device, disks, null, null, null, null));
+        new WriterRequest(order, layers, device, disks, null, null, null, null, null));
   }
 
   @Override
@@ -88,7 +89,7 @@ final class RemoteWriter implements ServingWriter {
   @Override
   public boolean grow(String device, long size) throws VmException {
     WriterRequest request =
-        new WriterRequest("grow", List.of(), device, List.of(), null, null, null, size);
+        new WriterRequest("grow", List.of(), device, List.of(), null, null, null, null, size);
     return Boolean.TRUE.equals(send(ExportOperations.WRITER, request).changed());
   }
 
@@ -103,10 +104,15 @@ final class RemoteWriter implements ServingWriter {
   }
 
   @Override
-  public void revert(String vm, List<String> disks, String snapshot, @Nullable String keepAs)
+  public void revert(
+      String vm,
+      List<String> disks,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil)
       throws VmException {
     send(
         ExportOperations.WRITER,
-        new WriterRequest("revert", List.of(), null, disks, vm, snapshot, keepAs, null));
+        new WriterRequest("revert", List.of(), null, disks, vm, snapshot, keepAs, keepUntil, null));
   }
 }

@@ -12,6 +12,7 @@ import io.varve.engine.serve.GuestHost;
 import io.varve.engine.shared.Migration;
 import io.varve.server.runtime.ServerLog;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -63,7 +64,11 @@ final class GuestReverts {
 
   /// See [io.varve.engine.vm.ServingWriter#revert].
   synchronized void revert(
-      String vm, List<String> names, String snapshot, @Nullable String keepAs) {
+      String vm,
+      List<String> names,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil) {
     List<Attachment> rows = names.stream().map(this::soleAttachment).toList();
     guests.requireSameSize(names, snapshot);
     GuestHost.Guest guest = guests.find(vm, names, socket);
@@ -75,7 +80,7 @@ final class GuestReverts {
     updateAll(rows, row -> row.withContent(Attachment.Content.CHANGED));
     try {
       rows.forEach(this::close);
-      guests.revert(vm, names, snapshot, keepAs);
+      guests.revert(vm, names, snapshot, keepAs, keepUntil);
     } catch (RuntimeException e) {
       try {
         finish(rows, reset, guest, !isUnchanged(names, before));

@@ -13,6 +13,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.nbd.Export;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -111,10 +112,15 @@ final class LocalWriter implements ServingWriter {
   }
 
   @Override
-  public void revert(String vm, List<String> disks, String snapshot, @Nullable String keepAs)
+  public void revert(
+      String vm,
+      List<String> disks,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil)
       throws VmException {
     call(() -> {
-      reverts.revert(vm, disks, snapshot, keepAs);
+      reverts.revert(vm, disks, snapshot, keepAs, keepUntil);
       return true;
     });
   }

@@ -86,7 +86,7 @@ class LibvirtMigrationIT {
         ClusterBed.await(
             "its disk is free",
             () -> !Internals.of(bed.h2.varve()).diskHost().attachments().isAttached(at(vm)));
-        bed.h2.varve().vms().revert(vm, snapshot, VmRevertSpec.PLAIN);
+        bed.h2.varve().vms().revert(vm, snapshot, VmRevertSpec.DISCARD);
         second.virsh("start", "--paused", vm).ok();
       }
     }

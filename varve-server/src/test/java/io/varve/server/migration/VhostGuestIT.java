@@ -225,7 +225,7 @@ class VhostGuestIT {
         "it is detached",
         () -> Internals.of(varve).diskHost().attachments().list(at("a")).isEmpty());
 
-    varve.vms().revert("vm", "memory", new VmRevertSpec(null, false));
+    varve.vms().revert("vm", "memory", new VmRevertSpec(null, false, true));
     guest = QemuGuest.start(setup(host).withArguments("-incoming", "defer"));
     varve.vms().remove("vm");
     varve.vms().add("vm", "qmp:" + guest.monitor(0));
@@ -270,7 +270,7 @@ class VhostGuestIT {
     guest.awaitProgress();
     guest.forgetLines();
 
-    host.varve().vms().revert("vm", "last", new VmRevertSpec(null, true));
+    host.varve().vms().revert("vm", "last", new VmRevertSpec(null, true, true));
 
     assertThat(Long.parseLong(guest.awaitLine("writing after ").strip()))
         .isGreaterThanOrEqualTo(before);

@@ -188,7 +188,7 @@ class JobTreeIT {
   private void revert() {
     if (!snapshots().isEmpty()) {
       DiskAddress to = pick(snapshots());
-      varve.snapshots().revert(to, null);
+      varve.snapshots().revertAndDiscard(to);
       reference.put(to.diskOnly(), reference.get(to));
       story.add("revert " + to);
     }

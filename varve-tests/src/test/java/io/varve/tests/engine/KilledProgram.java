@@ -58,7 +58,7 @@ public final class KilledProgram {
     switch (k % 4) {
       case 0 -> varve.snapshots().delete(disk.at(names.getFirst()));
       case 1 -> varve.snapshots().delete(disk.at(names.get(names.size() / 2)));
-      case 2 -> varve.snapshots().revert(disk.at(names.get(names.size() / 2)), null);
+      case 2 -> varve.snapshots().revertAndDiscard(disk.at(names.get(names.size() / 2)));
       default -> {
         if (clones) {
           varve.clones().fast(disk.at(names.getLast()), List.of("c" + k, "e" + k));

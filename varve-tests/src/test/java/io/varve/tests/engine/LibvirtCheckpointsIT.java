@@ -78,7 +78,7 @@ class LibvirtCheckpointsIT {
     assertThat(layers()).isEqualTo(3);
     assertThat(changedMib()).containsExactly(1L, 2L, 3L, 4L, 5L);
 
-    varve.vms().revert(VM, "s1", new VmRevertSpec(null, true));
+    varve.vms().revert(VM, "s1", new VmRevertSpec(null, true, true));
     assertThat(beginBackup().err()).contains("missing or broken bitmap");
   }
 
@@ -89,7 +89,7 @@ class LibvirtCheckpointsIT {
     write(1);
     assertThat(changedMib()).containsExactly(1L);
 
-    assertThat(varve.vms().revert(VM, "lunch", VmRevertSpec.PLAIN).problem()).isNull();
+    assertThat(varve.vms().revert(VM, "lunch", VmRevertSpec.DISCARD).problem()).isNull();
 
     assertThat(beginBackup().err()).contains("missing or broken bitmap");
     daemon.virsh("destroy", VM).ok();

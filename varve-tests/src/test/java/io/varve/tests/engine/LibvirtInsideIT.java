@@ -73,7 +73,7 @@ class LibvirtInsideIT {
       assertThat(names(varve)).containsExactly("lunch", "left");
       guest.awaitProgress();
 
-      varve.vms().revert(VM, "left", new VmRevertSpec(null, true));
+      varve.vms().revert(VM, "left", new VmRevertSpec(null, true, true));
       guest.awaitLine(BOOTS);
       guest.awaitProgress();
       assertThat(daemon.virsh("snapshot-list", VM).ok().out()).isBlank();

@@ -56,7 +56,7 @@ class LibvirtMemoryIT {
       long last =
           GuestNumbers.requireWhole(scratch, state, varve.snapshots().show(B.at("lunch")).file());
 
-      varve.vms().revert("shop", "lunch", VmRevertSpec.PLAIN);
+      varve.vms().revert("shop", "lunch", VmRevertSpec.DISCARD);
       daemon.virsh("setmaxmem", "shop", "256M", "--config").ok();
       assertThatExceptionOfType(RefusedException.class)
           .isThrownBy(() -> varve.vms().resume("shop"))

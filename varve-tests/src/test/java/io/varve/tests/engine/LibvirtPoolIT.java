@@ -63,12 +63,12 @@ class LibvirtPoolIT {
       daemon.virsh("destroy", "shop").ok();
       daemon.virsh("start", "shop").ok();
 
-      varve.vms().revert("shop", "one", new VmRevertSpec(null, true));
+      varve.vms().revert("shop", "one", new VmRevertSpec(null, true, true));
       assertThat(Long.parseLong(guest.awaitLine("writing after "))).isBetween(one - 1, one);
 
       // Of a domain that is off, the stored definition follows.
       daemon.virsh("destroy", "shop").ok();
-      varve.vms().revert("shop", "three", new VmRevertSpec(null, false));
+      varve.vms().revert("shop", "three", new VmRevertSpec(null, false, true));
       varve.jobs().runAll(PoolBed.POOL);
       daemon.virsh("start", "shop").ok();
       assertThat(daemon.virsh("domblklist", "shop").ok().out())

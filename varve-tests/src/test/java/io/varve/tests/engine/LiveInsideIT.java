@@ -61,11 +61,11 @@ class LiveInsideIT {
 
         varve.vms().snapshot(VM, "lunch", new VmSnapshotSpec(false, true));
         long after = guest.awaitProgress();
-        assertThat(varve.vms().revert(VM, "lunch", VmRevertSpec.PLAIN).problem()).isNull();
+        assertThat(varve.vms().revert(VM, "lunch", VmRevertSpec.DISCARD).problem()).isNull();
         guest.forgetLines();
         assertThat(guest.awaitProgress()).as("goes on from its memory").isLessThan(after + 1000);
 
-        varve.vms().revert(VM, "kept", new VmRevertSpec(null, true));
+        varve.vms().revert(VM, "kept", new VmRevertSpec(null, true, true));
         guest.forgetLines();
         assertThat(Long.parseLong(guest.awaitLine("writing after "))).isGreaterThanOrEqualTo(seen);
         varve.vms().snapshot(VM, "last", VmSnapshotSpec.PLAIN);

@@ -95,7 +95,7 @@ final class LiveKillProgram {
         case SNAPSHOT -> varve.vms().snapshot(vm, next, VmSnapshotSpec.PLAIN);
         case QUIESCED -> varve.vms().snapshot(vm, next, new VmSnapshotSpec(true, false));
         case WITH_MEMORY -> varve.vms().snapshot(vm, next, new VmSnapshotSpec(false, true));
-        case REVERT -> varve.vms().revert(vm, past, new VmRevertSpec(null, true));
+        case REVERT -> varve.vms().revert(vm, past, new VmRevertSpec(null, true, true));
         case REVERT_AND_KEEP -> varve.vms().revert(vm, past, new VmRevertSpec(next, true));
         case DELETE -> {
           varve.vms().delete(vm, past, null);

@@ -100,7 +100,7 @@ final class LiveRounds {
       case 5 -> {
         if (!states.isEmpty()) {
           String back = states.get(random.nextInt(states.size()));
-          guest.awaitBoot(() -> varve.vms().revert(vm, back, new VmRevertSpec(null, true)));
+          guest.awaitBoot(() -> varve.vms().revert(vm, back, new VmRevertSpec(null, true, true)));
         }
       }
       case 6 -> {

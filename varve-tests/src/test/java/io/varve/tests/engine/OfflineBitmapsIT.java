@@ -126,7 +126,7 @@ class OfflineBitmapsIT {
     start(virtual);
     snapshot("a");
     io("write 2M 1M");
-    varve.snapshots().revert(DISK.at("a"), null);
+    varve.snapshots().revertAndDiscard(DISK.at("a"));
     assertThat(names()).isEmpty();
     delete("a");
 

@@ -190,8 +190,13 @@ final class PoolBed implements PoolModel.Seen, AutoCloseable {
     switch (op) {
       case PoolOp.Snapshot(String disk, String name) ->
           varve.snapshots().create(at(disk), name, SnapshotKindChoice.AUTO);
-      case PoolOp.Revert(String disk, String name, String keepAs) ->
+      case PoolOp.Revert(String disk, String name, String keepAs) -> {
+        if (keepAs == null) {
+          varve.snapshots().revertAndDiscard(at(disk, name));
+        } else {
           varve.snapshots().revert(at(disk, name), keepAs);
+        }
+      }
       case PoolOp.DeleteSnapshot(String disk, String name) -> delete(disk, name);
       case PoolOp.DeleteForNow(String disk, String name) ->
           varve.snapshots().delete(List.of(at(disk, name)), GRACE);

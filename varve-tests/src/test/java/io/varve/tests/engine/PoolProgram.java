@@ -145,8 +145,13 @@ final class PoolProgram {
                 data.length);
       }
       case "snapshot" -> varve.snapshots().create(disk, words.get(1), SnapshotKindChoice.AUTO);
-      case "revert" ->
-          varve.snapshots().revert(disk.at(words.get(1)), words.size() > 2 ? words.get(2) : null);
+      case "revert" -> {
+        if (words.size() > 2) {
+          varve.snapshots().revert(disk.at(words.get(1)), words.get(2));
+        } else {
+          varve.snapshots().revertAndDiscard(disk.at(words.get(1)));
+        }
+      }
       case "unsnapshot" ->
           varve.snapshots().delete(words.stream().skip(1).map(disk::at).toList(), Duration.ZERO);
       case "forget" -> varve.snapshots().delete(List.of(disk.at(words.get(1))), GRACE);

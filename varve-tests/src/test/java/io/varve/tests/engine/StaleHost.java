@@ -42,7 +42,8 @@ final class StaleHost {
     MERGE_BEFORE_COPY("move", "", StaleHost::merge),
     SNAPSHOT_BEFORE_FREEZE("freeze", "", varve -> take(varve, "stale")),
     SNAPSHOT_BEFORE_COMMIT("commit", "confirmed", varve -> take(varve, "stale")),
-    REVERT_BEFORE_OVERLAY("overlay", "publish", varve -> varve.snapshots().revert(SNAPSHOT, null)),
+    REVERT_BEFORE_OVERLAY(
+        "overlay", "publish", varve -> varve.snapshots().revertAndDiscard(SNAPSHOT)),
     CLONE_BEFORE_PUBLISH("publish", "publish", varve -> varve.clones().fast(SNAPSHOT, "b"));
 
     private final String step;

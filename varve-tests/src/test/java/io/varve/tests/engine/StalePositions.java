@@ -36,7 +36,7 @@ final class StalePositions {
       Map.of(
           "snapshot", varve -> StaleHost.take(varve, "stale"),
           "merge", StalePositions::merge,
-          "revert", varve -> varve.snapshots().revert(StaleHost.SNAPSHOT, null),
+          "revert", varve -> varve.snapshots().revertAndDiscard(StaleHost.SNAPSHOT),
           "clone", varve -> varve.clones().fast(StaleHost.SNAPSHOT, "b"));
 
   private static final CompletableFuture<Boolean> RESUMED = new CompletableFuture<>();

@@ -46,11 +46,11 @@ import io.varve.engine.internal.disk.merge.RemoveLayer;
 import io.varve.engine.internal.disk.merge.RetireLayer;
 import io.varve.engine.internal.disk.merge.VmReaders;
 import io.varve.engine.internal.disk.snapshot.DiskMoments;
-import io.varve.engine.internal.disk.snapshot.PreRevertSnapshots;
 import io.varve.engine.internal.disk.snapshot.ReplicaHolds;
 import io.varve.engine.internal.disk.snapshot.SnapshotDeletes;
 import io.varve.engine.internal.disk.snapshot.SnapshotTrash;
 import io.varve.engine.internal.disk.snapshot.SnapshotsImpl;
+import io.varve.engine.internal.disk.snapshot.UndoSnapshots;
 import io.varve.engine.internal.disk.snapshot.UsedDisks;
 import io.varve.engine.internal.disk.snapshot.compute.ComputeService;
 import io.varve.engine.internal.disk.snapshot.compute.DeleteInside;
@@ -99,7 +99,7 @@ public final class DiskComponents {
   public final RestartInside restartInside;
   public final DiskMoments diskMoments;
   public final ReplicaHolds replicaHolds;
-  public final PreRevertSnapshots preRevertSnapshots;
+  public final UndoSnapshots undoSnapshots;
   public final SnapshotDeletes snapshotDeletes;
   public final SnapshotTrash trash;
   public final RenameDisk rename;
@@ -170,7 +170,7 @@ public final class DiskComponents {
         new DiskMoments(
             context, resolver, operations, connector, reaper, access.jobs, diskSnapshots);
     replicaHolds = new ReplicaHolds(context, operations, label);
-    preRevertSnapshots = new PreRevertSnapshots(context, reaper);
+    undoSnapshots = new UndoSnapshots(context, connector, snapshotViews);
     snapshotDeletes =
         new SnapshotDeletes(
             context, resolver, operations, reaper, merges.punchFirst(), computeSnapshots);
@@ -294,7 +294,7 @@ public final class DiskComponents {
         label,
         usedDisks,
         replicaHolds,
-        preRevertSnapshots,
+        undoSnapshots,
         snapshotDeletes,
         trash,
         computeSnapshots,

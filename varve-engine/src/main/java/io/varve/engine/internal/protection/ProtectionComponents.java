@@ -56,6 +56,7 @@ public final class ProtectionComponents {
             vm.vms,
             vm.vms::listed,
             vm.snapshots::listComplete,
+            vm.snapshots::undoSnapshots,
             diskSnapshotter,
             vmSnapshotter,
             vm.groups,

@@ -144,7 +144,6 @@ public final class VmComponents {
             disk.revert,
             disk.revertLive,
             disk.merges.reaper(),
-            disk.preRevertSnapshots,
             fileRestore,
             stateCapture,
             vmSnapshots,

@@ -52,6 +52,15 @@ public record NextStartGuard(Context context, VmConnector connector) {
     }
   }
 
+  /// Like [#requireForSnapshot], but checks only the depth of the chains.
+  public void requireBelowLimits(List<ResolvedDisk> disks) throws IOException {
+    List<ResolvedDisk> deep =
+        disks.stream().filter(disk -> depth(disk) >= LayerLimits.LOWEST).toList();
+    if (!deep.isEmpty()) {
+      requireForSnapshot(deep, false);
+    }
+  }
+
   /// False if the host view shows that a VM is not [#isSavedToFile(String, List)].
   public boolean mayBeSavedToFile(String vm) throws IOException {
     return connector

@@ -16,6 +16,7 @@ import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -120,8 +121,10 @@ final class ServerDisks implements RunningVm {
   }
 
   @Override
-  public boolean revert(String vm, String snapshot, @Nullable String keepAs) throws VmException {
-    writer.revert(vm, names(), snapshot, keepAs);
+  public boolean revert(
+      String vm, String snapshot, @Nullable String keepAs, @Nullable Instant keepUntil)
+      throws VmException {
+    writer.revert(vm, names(), snapshot, keepAs, keepUntil);
     return true;
   }
 

@@ -15,6 +15,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.file.MountPoints;
 import io.varve.engine.file.TraversableDirectory;
 import io.varve.engine.internal.access.job.JobRunner;
@@ -23,6 +24,7 @@ import io.varve.engine.internal.disk.core.RenameDisk;
 import io.varve.engine.internal.disk.merge.Compaction;
 import io.varve.engine.internal.disk.merge.Reaper;
 import io.varve.engine.internal.disk.snapshot.SnapshotTrash;
+import io.varve.engine.internal.disk.snapshot.UndoSnapshots;
 import io.varve.engine.internal.disk.space.HeldAccounts;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.lifecycle.ReplicaRow;
@@ -36,12 +38,14 @@ import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.ReadRate;
 import io.varve.engine.internal.store.tree.DevicePools;
+import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.PoolViews;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.refresh.StaleChains;
 import io.varve.engine.model.CollectOutcome;
 import io.varve.engine.model.CompactionPlan;
 import io.varve.engine.model.CompactionPolicy;
+import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
@@ -470,17 +474,26 @@ public final class PoolsImpl implements Pools {
   private CollectOutcome collect(PoolDirectory poolDir, UUID family, boolean all)
       throws IOException {
     Reaper.Collected now;
+    List<DeleteOutcome> dropped = new ArrayList<>();
     try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
       journal.recover(poolDir, family);
       rename.settle(poolDir, family);
       if (all) {
+        for (SnapshotRow row : UndoSnapshots.expendable(context, poolDir, family)) {
+          String disk = context.read(tx -> Layers.requireDisk(tx, row.disk())).name();
+          dropped.add(
+              reaper.delete(poolDir, family, List.of(row), List.of(disk + "@" + row.name())));
+        }
         reaper.endGraces(poolDir, family, Long.MAX_VALUE);
       }
       now = reaper.collect(poolDir, family, true);
     }
-    long freed = now.freedBytes();
+    long freed = now.freedBytes() + dropped.stream().mapToLong(DeleteOutcome::freedBytes).sum();
     long moved = 0;
     List<String> notes = new ArrayList<>(now.notes());
+    if (!dropped.isEmpty()) {
+      notes.add("deleted %s for undoing a revert".formatted(Count.of(dropped.size(), "snapshot")));
+    }
     for (UUID job : now.jobs()) {
       JobRow row = jobs.runOrAwait(job, false);
       freed += row.freedBytes();

@@ -24,6 +24,7 @@ import io.varve.engine.internal.disk.space.DiskViews;
 import io.varve.engine.internal.disk.space.LayerSpaces;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
@@ -416,7 +417,15 @@ public record DisksImpl(
 
   private boolean hasOwnParent(ResolvedDisk found) {
     String parent = diskViews.of(found).parent();
-    return parent != null && !parent.contains("@");
+    return parent != null && !parent.contains("@") && !isUndoSnapshot(found, parent);
+  }
+
+  /// Such a snapshot is not replicated and expires, so its content needs another one.
+  private boolean isUndoSnapshot(ResolvedDisk found, String name) {
+    return context.read(tx ->
+        tx.snapshot(found.disk().id(), name)
+            .filter(row -> RemarkRow.isFrom(tx, found.disk().pool(), row, RemarkRow.Origin.REVERT))
+            .isPresent());
   }
 
   @Override

@@ -23,6 +23,7 @@ import io.varve.engine.internal.disk.space.SnapshotViews;
 import io.varve.engine.internal.disk.space.TreeViews;
 import io.varve.engine.internal.store.journal.RevertTargets;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
@@ -47,18 +48,23 @@ import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.DiskRollbacks;
 import io.varve.engine.view.NameWithId;
+import io.varve.engine.view.Undo;
 import io.varve.image.ImageInUseException;
 import io.varve.image.qcow2.InternalSnapshot;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// The operations on snapshots.
-public final class SnapshotsImpl implements Snapshots {
+public final class SnapshotsImpl implements Snapshots, DiskRollbacks {
   private final Context context;
   private final Resolver resolver;
   private final OperationRunner operations;
@@ -71,7 +77,7 @@ public final class SnapshotsImpl implements Snapshots {
   private final UsedDisks usedDisks;
   private final ReplicaHolds replicaHolds;
   private final SnapshotTrash trash;
-  private final PreRevertSnapshots preRevert;
+  private final UndoSnapshots undoSnapshots;
   private final FreeNames names;
   private final ComputeService compute;
   private final DiskSnapshots diskSnapshots;
@@ -90,7 +96,7 @@ public final class SnapshotsImpl implements Snapshots {
       LabelSnapshot label,
       UsedDisks usedDisks,
       ReplicaHolds replicaHolds,
-      PreRevertSnapshots preRevert,
+      UndoSnapshots undoSnapshots,
       SnapshotDeletes deletes,
       SnapshotTrash trash,
       ComputeService compute,
@@ -108,7 +114,7 @@ public final class SnapshotsImpl implements Snapshots {
     this.usedDisks = usedDisks;
     this.replicaHolds = replicaHolds;
     this.trash = trash;
-    this.preRevert = preRevert;
+    this.undoSnapshots = undoSnapshots;
     this.names = new FreeNames(context);
     this.compute = compute;
     this.diskSnapshots = diskSnapshots;
@@ -187,6 +193,42 @@ public final class SnapshotsImpl implements Snapshots {
 
   @Override
   public DiskView revert(DiskAddress snapshot, @Nullable String keepAs) {
+    Instant until = keepAs == null ? context.config().clock().instant().plus(Undo.PERIOD) : null;
+    return revertDisk(snapshot, keepAs, until).disk;
+  }
+
+  @Override
+  public DiskView revertAndDiscard(DiskAddress snapshot) {
+    return revertDisk(snapshot, null, null).disk;
+  }
+
+  @Override
+  public Undo revert(DiskAddress snapshot, @Nullable String keepAs, @Nullable Instant keepUntil) {
+    return revertDisk(snapshot, keepAs, keepUntil).undo;
+  }
+
+  @Override
+  public Undo previewUndo(DiskAddress snapshot) {
+    return Problems.guard(() -> planUndo(operations.look(snapshot), snapshot));
+  }
+
+  private Undo planUndo(ResolvedDisk found, DiskAddress snapshot) throws IOException {
+    String name = Resolver.snapshotName(snapshot);
+    return storageRow(found, name).isPresent()
+        ? undoSnapshots.plan(found, name, false)
+        : undoSnapshots.plan(found, internal(found, snapshot).name(), true);
+  }
+
+  @Override
+  public Set<UUID> undoSnapshots(DiskAddress disk) {
+    DiskRow row = resolver.disk(disk.diskOnly()).disk();
+    return context.read(tx -> RemarkRow.undoSnapshots(tx, row));
+  }
+
+  private record Reverted(DiskView disk, Undo undo) {}
+
+  private Reverted revertDisk(
+      DiskAddress snapshot, @Nullable String keepAs, @Nullable Instant keepUntil) {
     String name = Resolver.snapshotName(snapshot);
     if (keepAs != null) {
       Names.check("snapshot", keepAs);
@@ -200,17 +242,20 @@ public final class SnapshotsImpl implements Snapshots {
             names.require(found, keepAs);
             FreeSpaceGuard.requireForLayer(context, found.poolDir());
           }
+          Undo undo =
+              keepAs != null
+                  ? Undo.keptAs(keepAs)
+                  : keepUntil == null ? Undo.NONE : planUndo(found, snapshot);
+          PendingRemark remark = PendingRemark.replaced(keepUntil);
           Optional<SnapshotRow> row = storageRow(found, name);
           if (row.isPresent()) {
-            List<ResolvedDisk> disks = List.of(found);
-            String preRevertName = keepAs == null ? preRevert.name(disks) : null;
-            revertStorage(found, row.get(), keepAs == null ? preRevertName : keepAs);
-            preRevert.endUnder(preRevertName, disks);
+            revertStorage(found, row.get(), undo.keepAs(), remark);
             reaper.collect(found.poolDir(), found.disk().family(), false);
           } else {
-            compute.revert(found, internal(found, snapshot), keepAs);
+            compute.revert(found, internal(found, snapshot), undo.keepAs(), remark);
           }
-          return diskViews.of(again(found, snapshot));
+          undoSnapshots.warnIfLost(found.address(), undo);
+          return new Reverted(diskViews.of(again(found, snapshot)), undo);
         });
   }
 
@@ -223,11 +268,12 @@ public final class SnapshotsImpl implements Snapshots {
             }));
   }
 
-  private void revertStorage(ResolvedDisk found, SnapshotRow row, @Nullable String keepAs)
+  private void revertStorage(
+      ResolvedDisk found, SnapshotRow row, @Nullable String keepAs, PendingRemark remark)
       throws IOException {
     LayerRow target = context.read(tx -> Layers.require(tx, row.layer()));
     try {
-      revert.revert(found, target, keepAs);
+      revert.revert(found, target, keepAs, remark);
     } catch (ImageInUseException e) {
       throw usedDisks.refusal(found, row.name(), e);
     }

@@ -268,7 +268,11 @@ public final class CopiesImpl implements Replicas {
     List<SnapshotView> missing = new ArrayList<>(history.currentBranch());
     missing.removeAll(new HashSet<>(history.upTo(base)));
     // After a revert the receiver may have every snapshot while the replica is on another one.
-    boolean current = base != null && base.equals(history.current()) && !row.position().pending();
+    boolean current =
+        base != null
+            && base.equals(history.current())
+            && !history.isAhead()
+            && !row.position().pending();
     ReplicationRow.Direct direct =
         MirrorRow.isDirect(dependencies.context(), found.disk()) ? row.position().direct() : null;
     if (direct != null) {

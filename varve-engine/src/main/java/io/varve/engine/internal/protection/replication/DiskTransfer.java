@@ -61,7 +61,7 @@ final class DiskTransfer {
   private boolean lost;
   private @Nullable RetainedHistory retained;
   private String name;
-  private SourceHistory history = new SourceHistory(List.of(), null);
+  private SourceHistory history = SourceHistory.EMPTY;
   private @Nullable String problem;
   private SourceGeneration generation = SourceGeneration.NONE;
 

@@ -284,7 +284,7 @@ final class ExistingDisks implements RestoreTarget {
     Vms vms = attempt.dependencies().services().vms();
     String before = vms.show(name).problem();
     String problem =
-        vms.revert(name, Resolver.snapshotName(targets.getFirst()), VmRevertSpec.PLAIN).problem();
+        vms.revert(name, Resolver.snapshotName(targets.getFirst()), VmRevertSpec.DISCARD).problem();
     if (problem != null && !problem.equals(before)) {
       attempt.warn(problem);
     }

@@ -88,7 +88,7 @@ record NewDisks(Attempt attempt, RestorePoint point) implements RestoreTarget {
   @Override
   public Path revert(DiskAddress snapshot) throws IOException {
     EngineServices services = attempt.dependencies().services();
-    services.snapshots().revert(snapshot, null);
+    services.snapshots().revertAndDiscard(snapshot);
     Path active = services.disks().path(snapshot.diskOnly());
     Ownership.of(attempt.overlays().poolDir().folder()).giveOwnerTo(active);
     return active;

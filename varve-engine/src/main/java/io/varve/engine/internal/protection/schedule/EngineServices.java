@@ -18,12 +18,14 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
 /// The services that schedules and replication are built on.
 ///
 /// @param listedVm the entry of one VM in [Vms#list], which uses the host view
+/// @param undoSnapshots see [io.varve.engine.view.DiskRollbacks#undoSnapshots]
 public record EngineServices(
     Disks disks,
     Snapshots snapshots,
@@ -31,6 +33,7 @@ public record EngineServices(
     Vms vms,
     Function<String, VmView> listedVm,
     SnapshotLister snapshotLister,
+    Function<DiskAddress, Set<UUID>> undoSnapshots,
     DiskSnapshotter diskSnapshotter,
     VmSnapshotter vmSnapshotter,
     VmGroupsImpl groups,

@@ -10,9 +10,14 @@ final class FileSystemUsage {
 
   /// The percentage in use, rounded up; -1 if it is not available.
   static int percent(Path place) {
+    return percent(place, 0);
+  }
+
+  /// The same after this many bytes have been freed.
+  static int percent(Path place, long freed) {
     File file = place.toFile();
-    long used = file.getTotalSpace() - file.getFreeSpace();
-    long all = used + file.getUsableSpace();
+    long used = file.getTotalSpace() - file.getFreeSpace() - freed;
+    long all = used + freed + file.getUsableSpace();
     return all == 0 ? -1 : (int) Math.ceil(100.0 * used / all);
   }
 }

@@ -34,8 +34,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -225,6 +227,45 @@ final class SnapshotPruner {
             "Set it again: varve snapshot set DISK@NAME --expires TIME");
       }
     }
+    deleteAll(poolDir, expired, disks, clock::doubts, "expired", null, catalog);
+  }
+
+  /// Deletes the states that reverts have kept, oldest first, for as long as space is short.
+  void undoSnapshots(PoolDirectory poolDir, BooleanSupplier isShort, VmCatalog catalog) {
+    Map<Instant, List<RemarkRow>> byRevert = new TreeMap<>();
+    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, poolDir.row().id()).list())) {
+      Instant expires = row.expiry();
+      if (expires != null && row.mark().origin() == RemarkRow.Origin.REVERT) {
+        byRevert.computeIfAbsent(expires, _ -> new ArrayList<>()).add(row);
+      }
+    }
+    byRevert.forEach((expires, rows) -> {
+      if (isShort.getAsBoolean()) {
+        deleteAll(
+            poolDir,
+            rows.stream().collect(Collectors.toMap(RemarkRow::snapshot, _ -> expires)),
+            rows.stream().map(RemarkRow::disk).collect(Collectors.toSet()),
+            _ -> false,
+            "kept by a revert, because space is short",
+            Duration.ZERO,
+            catalog);
+      }
+    });
+  }
+
+  /// Deletes snapshots that have an expiry time, unless something needs them.
+  ///
+  /// @param expired those times, by the ids of the snapshots
+  /// @param disks the ids of their disks
+  /// @param doubted true for a time that the clock may have reached only by a jump
+  private void deleteAll(
+      PoolDirectory poolDir,
+      Map<UUID, Instant> expired,
+      Set<UUID> disks,
+      Predicate<Instant> doubted,
+      String why,
+      @Nullable Duration grace,
+      VmCatalog catalog) {
     if (expired.isEmpty()) {
       return;
     }
@@ -244,7 +285,7 @@ final class SnapshotPruner {
                 if (expires == null || each.needed()) {
                   continue;
                 }
-                if (clock.doubts(expires)) {
+                if (doubted.test(expires)) {
                   postponed.add(each.name());
                 } else {
                   due.add(each);
@@ -273,11 +314,11 @@ final class SnapshotPruner {
         ofVm.forEach(List::clear);
       }
       if (ofVm.size() > 1) {
-        deleteOnAll(vm, ofVm, Kind.EXPIRED, "expired");
+        deleteOnAll(vm, ofVm, Kind.EXPIRED, why);
       }
     }
     past.forEach(
-        (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired", null));
+        (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, why, grace));
   }
 
   /// An expiring snapshot of a VM stays on all its disks, in any pool, while one of them needs it.

@@ -5,6 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.access.guard.NextStartGuard;
 import io.varve.engine.internal.access.machine.VmCatalog;
+import io.varve.engine.internal.disk.snapshot.SnapshotTrash;
 import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.lifecycle.ClockJumps;
 import io.varve.engine.internal.store.lifecycle.ClockRow;
@@ -14,12 +15,14 @@ import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Waits;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -376,6 +379,15 @@ final class UpkeepRun {
 
   private void runIn(
       List<PoolDirectory> poolDirs, List<ScheduleTarget> units, Retention retention) {
+    events.enter(FailureCause.Step.RETENTION);
+    for (PoolDirectory poolDir : poolDirs) {
+      if (clocks.containsKey(poolDir.row().id())) {
+        events.attempt(
+            poolDir,
+            "the states that reverts have kept were not deleted",
+            () -> delete.undoSnapshots(poolDir, () -> isShort(poolDir, units), vms));
+      }
+    }
     events.enter(FailureCause.Step.SNAPSHOT);
     takeDue(units, Instant.ofEpochMilli(context.now()));
     events.enter(FailureCause.Step.RETENTION);
@@ -408,6 +420,32 @@ final class UpkeepRun {
             () -> delete.expired(poolDir, clock, vms));
       }
     }
+  }
+
+  /// True if the pool is nearly full, or if only the states that reverts have kept stop a schedule.
+  private boolean isShort(PoolDirectory poolDir, List<ScheduleTarget> units) {
+    if (FreeSpaceGuard.in(context, poolDir.root()).isShort()) {
+      return true;
+    }
+    UUID pool = poolDir.row().id();
+    long kept =
+        context
+            .read(tx ->
+                RemarkRow.ROWS.in(tx, pool).list().stream()
+                    .filter(row -> row.mark().origin() == RemarkRow.Origin.REVERT)
+                    .flatMap(row -> tx.snapshot(row.disk(), row.mark().name()).stream())
+                    .filter(row -> row.kind() == SnapshotKind.STORAGE)
+                    .toList())
+            .stream()
+            .mapToLong(row -> SnapshotTrash.allocated(poolDir, row.layer()))
+            .sum();
+    int now = FileSystemUsage.percent(poolDir.root());
+    int without = FileSystemUsage.percent(poolDir.root(), kept);
+    return units.stream()
+        .filter(unit -> !unit.schedule().keep().isNone())
+        .filter(unit -> unit.disks().stream().anyMatch(disk -> disk.disk().pool().equals(pool)))
+        .mapToInt(unit -> unit.schedule().stopAt())
+        .anyMatch(limit -> limit < 100 && now >= limit && without < limit);
   }
 
   private void takeDue(List<ScheduleTarget> all, Instant now) {

@@ -91,6 +91,16 @@ public final class PendingRemark {
     return new PendingRemark(new Args().with(ORIGIN, origin));
   }
 
+  /// For the state that a revert replaces.
+  ///
+  /// @param expires null if the user has named it, which makes it an ordinary snapshot
+  public static PendingRemark replaced(@Nullable Instant expires) {
+    return expires == null
+        ? NONE
+        : new PendingRemark(
+            new Args().with(ORIGIN, RemarkRow.Origin.REVERT).with(EXPIRES, expires));
+  }
+
   /// For the copy of a snapshot.
   ///
   /// @param automatic when the original was taken, if no user took it
@@ -197,7 +207,7 @@ public final class PendingRemark {
           values.textOrNull(REPLICA_OF) == null
               ? RemarkRow.Mark.NONE
               : new RemarkRow.Mark(origin, name, null, 0, "");
-      case REPLICATION, CLONE, READ, JOB -> new RemarkRow.Mark(origin, name, null, 0, "");
+      case REPLICATION, CLONE, READ, JOB, REVERT -> new RemarkRow.Mark(origin, name, null, 0, "");
       case SCHEDULE -> {
         String vm = values.textOrNull(VM);
         yield new RemarkRow.Mark(

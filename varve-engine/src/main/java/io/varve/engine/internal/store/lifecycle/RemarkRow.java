@@ -11,7 +11,9 @@ import io.varve.engine.internal.store.row.RowType;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// A snapshot's description and expiry time, and who took it.
@@ -88,7 +90,10 @@ public record RemarkRow(
     /// A command that reads a running disk, and deletes it afterwards.
     READ,
     /// A job that merges into an active layer, and deletes it at once.
-    JOB;
+    JOB,
+    /// A revert, which keeps the state that it replaces until the snapshot expires. It is not
+    /// replicated, and upkeep deletes it earlier if space is short.
+    REVERT;
 
     /// True if the snapshot is taken only as a step of another operation.
     boolean isIncidental() {
@@ -168,13 +173,23 @@ public record RemarkRow(
         .isPresent();
   }
 
+  /// The ids of a disk's snapshots that exist only to undo a revert.
+  public static Set<UUID> undoSnapshots(CatalogTx tx, DiskRow disk) {
+    return tx.snapshots(disk.id()).stream()
+        .filter(row -> isFrom(tx, disk.pool(), row, Origin.REVERT))
+        .map(SnapshotRow::id)
+        .collect(Collectors.toSet());
+  }
+
   public RemarkRow withDescription(String text) {
     return new RemarkRow(snapshot, disk, text.strip(), expires, mark, group);
   }
 
+  /// A user who changes the expiry of the state that a revert has kept takes it over.
   public RemarkRow withExpiry(@Nullable Instant time) {
+    Mark claim = mark.origin == Origin.REVERT ? Mark.NONE : mark;
     return new RemarkRow(
-        snapshot, disk, description, time == null ? null : time.toString(), mark, group);
+        snapshot, disk, description, time == null ? null : time.toString(), claim, group);
   }
 
   public RemarkRow withMark(Mark changed) {

@@ -14,6 +14,7 @@ import io.varve.ffi.SystemCallException;
 import io.varve.image.storage.FileKey;
 import io.varve.image.storage.internal.FileErrors;
 import java.io.Closeable;
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
@@ -30,6 +31,9 @@ final class LogFile implements Closeable {
 
   /// Space allocated beyond the end, so that a delete can commit on a full file system.
   private static final long RESERVE = 1 << 20;
+
+  /// What stays of the reserve while a revert uses the rest.
+  private static final long LEAST_RESERVE = RESERVE / 8;
 
   /// The longest log that is read or written.
   static final long MAX_LENGTH = 1 << 29;
@@ -171,8 +175,9 @@ final class LogFile implements Closeable {
       if (before.size() > end) {
         fd.ftruncate(end);
       }
-      if (before.size() > end || before.blocks() * 512 - end < RESERVE / 4) {
-        reserve(end);
+      // On a full file system, a partial allocation would take back what shrinkReserve has shared.
+      if (before.size() > end || (before.blocks() * 512 - end < RESERVE / 4 && !isFull(path))) {
+        reserve(end, RESERVE);
       }
       fd.pwrite(end, ByteBuffer.wrap(transaction));
       fd.fdatasync();
@@ -187,9 +192,26 @@ final class LogFile implements Closeable {
     }
   }
 
-  private void reserve(long end) throws IOException {
+  /// True if the file system of this path has no room for another reserve.
+  static boolean isFull(Path path) {
+    File file = path.toFile();
+    // Some file systems do not report their size.
+    return file.getUsableSpace() < RESERVE && file.getTotalSpace() > 0;
+  }
+
+  /// Frees most of the space beyond `end`. The caller has locked and then read the file.
+  void shrinkReserve(long end) throws IOException {
     try {
-      fd.fallocate(AllocateMode.RESERVE_KEEP_SIZE, end, RESERVE);
+      fd.ftruncate(end);
+    } catch (SystemCallException e) {
+      throw failure(path, "write", e);
+    }
+    reserve(end, LEAST_RESERVE);
+  }
+
+  private void reserve(long end, long bytes) throws IOException {
+    try {
+      fd.fallocate(AllocateMode.RESERVE_KEEP_SIZE, end, bytes);
     } catch (SystemCallException _) {
       // Unsupported, or no space. The write reports a full file system.
     }

@@ -100,6 +100,10 @@ final class LogWriter implements AutoCloseable {
             changed, base.format(), base.file(), end, base.baseLength(), encoded.commit()));
   }
 
+  void shrinkReserve() throws IOException {
+    file.shrinkReserve(read().end());
+  }
+
   /// True if most of the log may be obsolete, or if it has grown halfway to its limit.
   ///
   /// @param compacted its length after the last compaction

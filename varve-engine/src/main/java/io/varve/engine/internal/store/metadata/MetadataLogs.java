@@ -164,6 +164,15 @@ public final class MetadataLogs implements Rows {
   }
 
   @Override
+  public void shareReserve(PoolDirectory poolDir) throws IOException {
+    if (LogFile.isFull(poolDir.root())) {
+      try (LogWriter writer = Objects.requireNonNull(logs.of(poolDir.row()).lock(true))) {
+        writer.shrinkReserve();
+      }
+    }
+  }
+
+  @Override
   public void close() {
     if (!isRestricted()) {
       logs.close();

@@ -79,6 +79,12 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
     return own;
   }
 
+  /// True if only the reserve is left, or too little for a new layer. The states that reverts have
+  /// replaced are not kept then.
+  public boolean isShort() {
+    return free < Math.max(kept, Math.min(FOR_A_LAYER, folder.toFile().getTotalSpace() / 4));
+  }
+
   /// The free bytes beyond the reserve.
   public long usable() {
     return Math.max(0, free - kept);
@@ -116,7 +122,7 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
     String more =
         "Free some space there; 'varve pool collect "
             + PoolFile.nameAround(folder)
-            + " --now' also frees deleted snapshots that are still recoverable.";
+            + " --now' also frees what is kept to undo deletes and reverts.";
     return needed <= free ? more + " Set VARVE_RESERVE=0 to use the reserve." : more;
   }
 

@@ -120,7 +120,7 @@ public final class Problems {
               reason(message),
               "Free some space and try again. 'varve pool collect "
                   + poolOf(message)
-                  + " --now' also frees deleted snapshots that are still recoverable.",
+                  + " --now' also frees what is kept to undo deletes and reverts.",
               e);
       case ImageInUseException _ ->
           new BusyException(

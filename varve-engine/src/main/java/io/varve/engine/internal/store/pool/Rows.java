@@ -69,4 +69,8 @@ public interface Rows extends Catalog {
   /// Replaces a damaged log with the last known rows. The caller holds the pool's lock, and then
   /// corrects them from the pool's files.
   void renew(PoolDirectory poolDir, Fence poolFence) throws IOException;
+
+  /// If the pool's file system is full, returns most of the log's reserve to it, for an operation
+  /// that must write a few blocks before it can free more. Not allowed inside a transaction.
+  void shareReserve(PoolDirectory poolDir) throws IOException;
 }

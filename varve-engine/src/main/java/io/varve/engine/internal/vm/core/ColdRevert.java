@@ -22,6 +22,7 @@ import io.varve.engine.internal.disk.integrity.OutsideChanges;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
@@ -55,6 +56,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -230,7 +232,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
           for (Step step : plan.steps()) {
             Steps.Work work =
                 switch (step) {
-                  case KEEP -> () -> keep(it, snapshotter);
+                  case KEEP -> () -> keep(it, spec, snapshotter);
                   case POWER_OFF -> () -> powerOff(plan.machine(), done);
                   case REVERT ->
                       () -> {
@@ -271,7 +273,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   }
 
   /// The guest is paused first, so that the snapshot has every write.
-  private void keep(Reverting it, VmSnapshotter snapshotter) throws IOException {
+  private void keep(Reverting it, Spec spec, VmSnapshotter snapshotter) throws IOException {
     if (it.pauses) {
       try (VmSession guest = connector.hypervisor(it.vm)) {
         guest.vm().pause();
@@ -280,7 +282,9 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     snapshotter.take(
         it.vm,
         Objects.requireNonNull(it.keep),
-        VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE));
+        VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE),
+        Set.of(),
+        PendingRemark.replaced(spec.keepUntil()));
   }
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.

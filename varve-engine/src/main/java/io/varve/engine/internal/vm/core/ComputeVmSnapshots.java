@@ -20,11 +20,11 @@ import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
-import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmRollbacks.Spec;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -125,12 +125,7 @@ public record ComputeVmSnapshots(
   /// Reverts a VM to a snapshot that all its disks have. A running guest resumes from the
   /// snapshot's memory, or is restarted on request. Returns warnings.
   List<String> revert(
-      String vm,
-      List<ResolvedDisk> disks,
-      String name,
-      VmRevertSpec spec,
-      boolean runs,
-      Consistency atRest)
+      String vm, List<ResolvedDisk> disks, String name, Spec spec, boolean runs, Consistency atRest)
       throws IOException {
     SavedInside saved = SavedInside.of(context, disks, name);
     List<String> warnings = new ArrayList<>();
@@ -149,7 +144,8 @@ public record ComputeVmSnapshots(
       }
       if (spec.keepAs() != null) {
         warnings.addAll(
-            takeOffline(vm, disks, spec.keepAs(), atRest, PendingRemark.NONE).troubles());
+            takeOffline(vm, disks, spec.keepAs(), atRest, PendingRemark.replaced(spec.keepUntil()))
+                .troubles());
       }
       new Definitions(context, connector).renewGenerationIds(disks);
       revertInside.revert(disks, name, files);
@@ -171,7 +167,7 @@ public record ComputeVmSnapshots(
                     live,
                     spec.keepAs(),
                     new VmSnapshotSpec(false, !spec.restart()),
-                    PendingRemark.NONE)
+                    PendingRemark.replaced(spec.keepUntil()))
                 .troubles());
       }
       if (spec.restart()) {

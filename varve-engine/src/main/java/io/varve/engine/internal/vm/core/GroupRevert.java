@@ -8,6 +8,7 @@ import io.varve.engine.internal.access.job.JobCollector;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
@@ -23,6 +24,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Undo;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.vm.VmRollbacks.Effect;
 import io.varve.engine.vm.VmRollbacks.Outcome;
@@ -65,6 +67,7 @@ final class GroupRevert {
   private final List<String> names;
   private final Spec spec;
   private final Map<String, VmGroups.Reverted> results = new HashMap<>();
+  private final Map<String, Undo> undos = new HashMap<>();
 
   /// See [VmGroups#revert].
   GroupRevert(VmsImpl vms, String snapshot, Map<String, String> targets, Spec spec) {
@@ -171,8 +174,9 @@ final class GroupRevert {
   private Pending revert(Pending before, List<Machine> machines) throws IOException {
     try (GroupPause pause = new GroupPause(context)) {
       List<Planned> plans = new ArrayList<>();
+      String name = spec.keepsByDefault() ? undoName(machines, before) : spec.keepAs();
       for (Machine machine : machines) {
-        plans.add(plan(machine, before, pause));
+        plans.add(plan(machine, before, name, pause));
       }
       Pending revert = before.with(plans.stream().map(Planned::member).toList());
       journal.store(revert);
@@ -195,7 +199,27 @@ final class GroupRevert {
     }
   }
 
-  private Planned plan(Machine machine, Pending before, GroupPause pause) throws IOException {
+  /// The name under which all members keep their state if one of them has changes, so that one
+  /// revert of the list undoes this one. Null if none has.
+  private @Nullable String undoName(List<Machine> machines, Pending before) throws IOException {
+    for (Member earlier : before.members()) {
+      if (earlier.undo() != null) {
+        return earlier.undo();
+      }
+    }
+    for (Machine machine : machines) {
+      undos.put(machine.name(), rollbacks.undo().plan(machine, target(machine.name()), spec));
+    }
+    return undos.values().stream().noneMatch(Undo::isNew)
+        ? null
+        : rollbacks
+            .undo()
+            .freeName(machines.stream().flatMap(each -> each.found().stream()).toList());
+  }
+
+  /// @param name of the snapshots that keep the replaced states, or null
+  private Planned plan(Machine machine, Pending before, @Nullable String name, GroupPause pause)
+      throws IOException {
     String vm = machine.name();
     boolean running = false;
     if (machine.runs()) {
@@ -206,11 +230,18 @@ final class GroupRevert {
       }
     }
     Member earlier = before.member(vm).orElse(null);
-    String keepAs = spec.keepAs();
-    if (earlier != null && keepAs != null && keepAs.equals(earlier.keep())) {
-      keepAs = keepAgain(machine, keepAs);
+    boolean repeats = earlier != null && name != null && name.equals(earlier.keptAs());
+    String keepAs = repeats ? keepAgain(machine, Objects.requireNonNull(name)) : name;
+    String undo = spec.keepsByDefault() ? name : null;
+    if (keepAs != null && spec.keepsByDefault()) {
+      Undo planned = rollbacks.undo().keepAs(keepAs, machine, target(vm), spec);
+      Undo alone = undos.get(vm);
+      // A member without changes loses nothing if its state cannot be kept.
+      undos.put(vm, alone == null || alone.isNew() || planned.isNew() ? planned : alone);
+      undo = planned.isNew() || !keepAs.equals(name) ? name : null;
+      keepAs = planned.keepAs();
     }
-    Spec own = new Spec(keepAs, false, spec.restart(), spec.definition(), spec.trusted());
+    Spec own = spec.keeping(keepAs);
     RevertPlan plan = rollbacks.checked(machine, target(vm), own);
     List<ResolvedDisk> disks = plan.machine().found();
     List<UUID> ids = disks.stream().map(disk -> disk.disk().id()).toList();
@@ -228,6 +259,8 @@ final class GroupRevert {
             names.indexOf(vm),
             snapshot,
             spec.keepAs(),
+            undo,
+            spec.keepAs() == null && !spec.keepsByDefault(),
             spec.restart(),
             spec.definition(),
             spec.trusted(),
@@ -307,7 +340,12 @@ final class GroupRevert {
     String keepAs = it.spec.keepAs();
     if (keepAs != null && it.plan.steps().contains(Step.KEEP)) {
       vms.snapshotter()
-          .take(vm, keepAs, VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE));
+          .take(
+              vm,
+              keepAs,
+              VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE),
+              Set.of(),
+              PendingRemark.replaced(spec.keepUntil()));
       keepAs = null;
     }
     if (it.powersOff()) {
@@ -317,7 +355,7 @@ final class GroupRevert {
     return rollbacks.run(
         vm,
         target(vm),
-        new Spec(keepAs, false, spec.restart(), spec.definition(), spec.trusted()),
+        spec.keeping(keepAs),
         it.member.active() ? Consistency.CRASH : Consistency.OFF);
   }
 
@@ -380,8 +418,15 @@ final class GroupRevert {
           results.getOrDefault(
               vm,
               new VmGroups.Reverted(
-                  new Outcome(now, Effect.NONE, List.of()), List.of(), Duration.ZERO));
+                  new Outcome(now, Effect.NONE, List.of(), Undo.NONE), List.of(), Duration.ZERO));
       Outcome paused = done.outcome();
+      Undo undo =
+          committed
+              .member(vm)
+              .map(Member::keptAs)
+              .map(Undo::keptAs)
+              .orElse(undos.getOrDefault(vm, Undo.NONE));
+      rollbacks.undo().warnIfLost(vm, undos.getOrDefault(vm, Undo.NONE));
       boolean booted =
           paused.effect() == Effect.NONE && committed.member(vm).filter(Member::active).isPresent();
       all.add(
@@ -389,7 +434,8 @@ final class GroupRevert {
               new Outcome(
                   paused.vm().withStatus(now.status()),
                   booted ? Effect.RESTART : paused.effect(),
-                  paused.changes()),
+                  paused.changes(),
+                  undo),
               done.jobs().stream()
                   .filter(id ->
                       context

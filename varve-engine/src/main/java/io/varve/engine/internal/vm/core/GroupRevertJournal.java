@@ -47,6 +47,8 @@ public record GroupRevertJournal(
   static final String NAME = RevertTargets.OPERATION;
 
   /// @param position in the request
+  /// @param keep the name that the user gave to the replaced state
+  /// @param undo the name of that state otherwise; null if it is not kept
   /// @param layers the active layers of `disks` before the revert. Empty for a revert to a compute
   ///   snapshot, which does not replace them
   /// @param active the VM was running or paused, so it is started if it is off in the end
@@ -57,6 +59,8 @@ public record GroupRevertJournal(
       long position,
       String snapshot,
       @Nullable String keep,
+      @Nullable String undo,
+      boolean discard,
       boolean restart,
       boolean definition,
       boolean trusted,
@@ -65,12 +69,19 @@ public record GroupRevertJournal(
       boolean active,
       boolean running,
       boolean reverted) {
+    /// The snapshot that has the replaced state, or null.
+    @Nullable String keptAs() {
+      return keep == null ? undo : keep;
+    }
+
     Member committed() {
       return new Member(
           vm,
           position,
           snapshot,
           keep,
+          undo,
+          discard,
           restart,
           definition,
           trusted,
@@ -109,6 +120,7 @@ public record GroupRevertJournal(
       return "varve vm revert %s@%s".formatted(String.join(",", vms()), it.snapshot)
           + (it.restart ? " --restart" : "")
           + (it.keep == null ? "" : " --keep-as " + it.keep)
+          + (it.discard ? " --discard" : "")
           + (it.definition ? " --restore-definition" : "")
           + (it.trusted ? " --trust-definition" : "");
     }

@@ -228,8 +228,29 @@ public final class VmGroupsImpl implements VmGroups {
                 .flatMap(disk -> vms.snapshots().group(disk, name).stream())
                 .findFirst());
       }
-      return groups.size() == 1 && !groups.contains(Optional.empty());
+      return (groups.size() == 1 && !groups.contains(Optional.empty()))
+          || areFromOneRevert(names, name);
     });
+  }
+
+  /// One revert gives all the states that it keeps the same expiry time.
+  private boolean areFromOneRevert(List<String> names, String name) throws IOException {
+    Set<Optional<String>> expiries = new HashSet<>();
+    for (String vm : names) {
+      expiries.add(
+          vms.disks().look(vm).found().stream()
+              .flatMap(disk ->
+                  vms
+                      .context()
+                      .read(tx ->
+                          tx.snapshot(disk.disk().id(), name)
+                              .map(row -> RemarkRow.of(tx, disk.disk(), row.id())))
+                      .stream())
+              .filter(remark -> remark.isFrom(RemarkRow.Origin.REVERT, name))
+              .findFirst()
+              .map(RemarkRow::expires));
+    }
+    return expiries.size() == 1 && !expiries.contains(Optional.empty());
   }
 
   @Override

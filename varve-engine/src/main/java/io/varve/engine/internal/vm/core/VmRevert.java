@@ -16,9 +16,9 @@ import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.disk.integrity.KnownDamage;
 import io.varve.engine.internal.disk.integrity.OutsideChanges;
 import io.varve.engine.internal.disk.merge.Reaper;
-import io.varve.engine.internal.disk.snapshot.PreRevertSnapshots;
 import io.varve.engine.internal.disk.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.disk.snapshot.storage.RevertLive;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.state.ReturnFiles;
@@ -30,11 +30,11 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.Consistency;
-import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.engine.vm.VmState;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
@@ -57,7 +57,7 @@ public final class VmRevert {
   private final Reaper reaper;
   private final VmSnapshots snapshots;
   private final VmStateCapture stateCapture;
-  private final PreRevertSnapshots preRevertSnapshots;
+
   private final FreeNames names;
   private final VmFileRestore fileRestore;
   private final VmDisks machines;
@@ -70,7 +70,6 @@ public final class VmRevert {
       RevertDisk revert,
       RevertLive revertLive,
       Reaper reaper,
-      PreRevertSnapshots preRevertSnapshots,
       VmFileRestore fileRestore,
       VmStateCapture stateCapture,
       VmSnapshots snapshots,
@@ -85,7 +84,7 @@ public final class VmRevert {
     this.reaper = reaper;
     this.snapshots = snapshots;
     this.stateCapture = stateCapture;
-    this.preRevertSnapshots = preRevertSnapshots;
+
     this.names = new FreeNames(context);
     this.fileRestore = fileRestore;
   }
@@ -99,7 +98,7 @@ public final class VmRevert {
       String vm,
       List<ResolvedDisk> disks,
       String snapshot,
-      VmRevertSpec spec,
+      Spec spec,
       boolean runs,
       Consistency atRest)
       throws IOException {
@@ -113,8 +112,8 @@ public final class VmRevert {
       }
     }
     SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
-    String preRevertName = spec.keepAs() == null ? preRevertSnapshots.name(disks) : null;
-    String keepAs = spec.keepAs() == null ? preRevertName : spec.keepAs();
+    String keepAs = spec.keepAs();
+    PendingRemark remark = PendingRemark.replaced(spec.keepUntil());
     List<String> warnings = new ArrayList<>();
     if (runs) {
       try (VmSession session = connector.writer(vm)) {
@@ -127,7 +126,7 @@ public final class VmRevert {
             keepAs == null
                 ? null
                 : stateCapture.ofRunning(session, disks, keepAs, Consistency.CRASH);
-        revertLive.revert(session, live, targets, keepAs, kept);
+        revertLive.revert(session, live, targets, keepAs, remark, kept);
         if (kept != null) {
           warnings.addAll(kept.troubles());
         }
@@ -144,9 +143,9 @@ public final class VmRevert {
                   ? null
                   : (id, journalArgs) ->
                       stateCapture.beforeRevert(id, vm, disks, journalArgs, destinations, atRest));
-      revert.revertAll(disks, targets, keepAs, files);
+      revert.revertAll(disks, targets, keepAs, remark, files);
     }
-    preRevertSnapshots.endUnder(preRevertName, disks);
+
     for (ResolvedDisk disk : disks) {
       reaper.collect(disk.poolDir(), disk.disk().family(), false);
     }

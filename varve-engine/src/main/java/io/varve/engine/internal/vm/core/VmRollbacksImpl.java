@@ -18,10 +18,10 @@ import io.varve.engine.internal.vm.core.VmSnapshots.Coverage;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmCloneChange;
-import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.Undo;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmRollbacks;
@@ -29,6 +29,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// Gathers the facts for a [RevertPlan], and previews or executes it.
 public record VmRollbacksImpl(
@@ -140,10 +142,12 @@ public record VmRollbacksImpl(
   }
 
   @Override
-  public Preview preview(String vm, String snapshot, Spec spec) {
-    requireName(spec);
+  public Preview preview(String vm, String snapshot, Spec request) {
+    requireName(request);
     return Problems.guard(() -> {
       Machine machine = disks.look(vm);
+      Undo undo = undo().plan(machine, snapshot, request);
+      Spec spec = request.keeping(undo.keepAs());
       RevertPlan plan = plan(machine, snapshot, spec);
       if (spec.resume() || spec.definition()) {
         plan.requireAllowed();
@@ -158,8 +162,17 @@ public record VmRollbacksImpl(
         changes = cold.check(plan, snapshot, spec);
       }
       return new Preview(
-          plan.effect(), changes, plan.machine().excluded(), warnings, plan.refusal());
+          plan.effect(), changes, plan.machine().excluded(), warnings, plan.refusal(), undo);
     });
+  }
+
+  @Override
+  public @Nullable String undoObstacle(String vm) {
+    return Problems.guard(() -> Optional.ofNullable(undo().obstacle(disks.look(vm)))).orElse(null);
+  }
+
+  VmUndo undo() {
+    return new VmUndo(this);
   }
 
   private static void requireName(Spec spec) {
@@ -169,11 +182,11 @@ public record VmRollbacksImpl(
     }
   }
 
-  private RevertChecks checks() {
+  RevertChecks checks() {
     return new RevertChecks(context, operations, connector, snapshots, storage);
   }
 
-  private RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
+  RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
     connector
         .catalog()
         .require(machine.name())
@@ -262,22 +275,29 @@ public record VmRollbacksImpl(
   }
 
   /// @param atRest the consistency of the disks if the VM is off
-  Outcome run(String vm, String snapshot, Spec spec, Consistency atRest) {
+  Outcome run(String vm, String snapshot, Spec request, Consistency atRest) {
     return Problems.guard(() -> {
       Machine machine = disks.of(vm);
+      Undo undo = undo().plan(machine, snapshot, request);
+      Spec spec = request.keeping(undo.keepAs());
       RevertPlan plan = checked(machine, snapshot, spec);
       List<VmCloneChange> changes = new ArrayList<>();
       Consistency stopped = machine.runs() ? Consistency.CRASH : atRest;
       ColdRevert.OfflineRevert offline =
           keepAs ->
-              run(vm, snapshot, new Spec(keepAs, false, false, false, false), stopped)
+              run(
+                      vm,
+                      snapshot,
+                      new Spec(null, spec.keepUntil(), false, false, false, false).keeping(keepAs),
+                      stopped)
                   .vm()
                   .problem();
-      VmRevertSpec single = new VmRevertSpec(spec.keepAs(), spec.restart());
+
       List<String> warnings =
           plan.steps().size() > 1
               ? cold.run(machine, plan, snapshot, spec, snapshotter, offline, changes::addAll)
-              : runSingleStep(machine, plan, snapshot, single, atRest);
+              : runSingleStep(machine, plan, snapshot, spec, atRest);
+      undo().warnIfLost(vm, undo);
       Step step = plan.steps().getFirst();
       VmView view =
           views.view(connector.catalog().require(vm)).withExcluded(plan.machine().excluded());
@@ -292,18 +312,18 @@ public record VmRollbacksImpl(
       if (step == Step.LOAD && !booted) {
         storage.setClock(vm);
       }
-      return new Outcome(view, booted ? Effect.RESTART : plan.effect(), changes);
+      return new Outcome(view, booted ? Effect.RESTART : plan.effect(), changes, undo);
     });
   }
 
   /// Each of these steps is atomic, and has its own recovery. Returns warnings.
   private List<String> runSingleStep(
-      Machine machine, RevertPlan plan, String snapshot, VmRevertSpec spec, Consistency atRest)
+      Machine machine, RevertPlan plan, String snapshot, Spec spec, Consistency atRest)
       throws IOException {
     String vm = machine.name();
     if (plan.steps().contains(Step.SERVER_RESET)) {
       try (VmSession server = connector.writer(vm)) {
-        if (server.vm().revert(vm, snapshot, spec.keepAs())) {
+        if (server.vm().revert(vm, snapshot, spec.keepAs(), spec.keepUntil())) {
           return List.of();
         }
       }
@@ -319,7 +339,7 @@ public record VmRollbacksImpl(
   }
 
   /// Reverts disks that the server has withdrawn from a waiting guest.
-  void revertTaken(String vm, List<DiskAddress> taken, String snapshot, VmRevertSpec spec) {
+  void revertTaken(String vm, List<DiskAddress> taken, String snapshot, Spec spec) {
     operations.onDisks(
         taken,
         found -> {
@@ -333,7 +353,7 @@ public record VmRollbacksImpl(
       String vm,
       List<ResolvedDisk> found,
       String snapshot,
-      VmRevertSpec spec,
+      Spec spec,
       boolean runs,
       Consistency atRest)
       throws IOException {

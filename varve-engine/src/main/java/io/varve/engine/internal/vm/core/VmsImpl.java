@@ -35,6 +35,7 @@ import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.Undo;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
@@ -199,14 +200,18 @@ public record VmsImpl(
 
   @Override
   public VmView revert(String name, String snapshot, VmRevertSpec spec) {
+    Instant until =
+        spec.discard() || spec.keepAs() != null
+            ? null
+            : context.config().clock().instant().plus(Undo.PERIOD);
     VmRollbacks.Spec plain =
-        new VmRollbacks.Spec(spec.keepAs(), false, spec.restart(), false, false);
+        new VmRollbacks.Spec(spec.keepAs(), until, false, spec.restart(), false, false);
     return rollbacks.run(name, snapshot, plain).vm();
   }
 
   /// Reverts disks that the server has withdrawn from a waiting guest.
   public void revertTaken(
-      String name, List<DiskAddress> taken, String snapshot, VmRevertSpec spec) {
+      String name, List<DiskAddress> taken, String snapshot, VmRollbacks.Spec spec) {
     rollbacks.revertTaken(name, taken, snapshot, spec);
   }
 

@@ -15,13 +15,14 @@ import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.core.VmsImpl;
-import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.engine.vm.VmState;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -140,9 +141,18 @@ public record GuestHostImpl(
   }
 
   @Override
-  public void revert(String vm, List<String> disks, String snapshot, @Nullable String keepAs) {
+  public void revert(
+      String vm,
+      List<String> disks,
+      String snapshot,
+      @Nullable String keepAs,
+      @Nullable Instant keepUntil) {
     Problems.guard(() -> {
-      vms.revertTaken(vm, addresses(disks), snapshot, new VmRevertSpec(keepAs, false));
+      vms.revertTaken(
+          vm,
+          addresses(disks),
+          snapshot,
+          new VmRollbacks.Spec(keepAs, keepUntil, false, false, false, false));
       return true;
     });
   }

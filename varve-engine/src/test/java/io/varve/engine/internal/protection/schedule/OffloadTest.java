@@ -153,6 +153,7 @@ class OffloadTest {
             null,
             null,
             null,
+            null,
             null);
     UpkeepReporter events =
         new UpkeepReporter(
@@ -232,7 +233,7 @@ class OffloadTest {
 
   @Test
   void aSnapshotWhoseDeletionShortensNoChainIsNotLost() {
-    varve.snapshots().revert(DISK.at(name(2)), null);
+    varve.snapshots().revertAndDiscard(DISK.at(name(2)));
     assertThat(prune("5", null, 1)).isEqualTo("2345");
   }
 

@@ -101,24 +101,29 @@ public record ComputeService(
   /// disk, and the snapshot must include its memory.
   ///
   /// @param keepAs an unused name for a snapshot of the current state, or null
-  public void revert(ResolvedDisk found, InternalSnapshot snapshot, @Nullable String keepAs)
+  public void revert(
+      ResolvedDisk found, InternalSnapshot snapshot, @Nullable String keepAs, PendingRemark remark)
       throws IOException {
     try {
       if (keepAs != null) {
-        compute.create(found, keepAs, PendingRemark.NONE);
+        compute.create(found, keepAs, remark);
       }
       DiskAddress address = DiskAddress.parse(found.address());
       new Definitions(context, connector).renewGenerationIds(List.of(found));
       compute.apply(resolver.again(found.disk().id(), address), snapshot);
     } catch (ImageInUseException e) {
       try (VmSession session = holding(found, e)) {
-        load(session, LiveDisk.of(context, session, found), snapshot, keepAs);
+        load(session, LiveDisk.of(context, session, found), snapshot, keepAs, remark);
       }
     }
   }
 
   private void load(
-      VmSession session, LiveDisk disk, InternalSnapshot snapshot, @Nullable String keepAs)
+      VmSession session,
+      LiveDisk disk,
+      InternalSnapshot snapshot,
+      @Nullable String keepAs,
+      PendingRemark remark)
       throws IOException {
     boolean onlyDisk = session.vm().disks().stream().filter(VmDisk::writable).count() == 1;
     if (!onlyDisk || snapshot.vmStateSize() == 0) {
@@ -145,7 +150,7 @@ public record ComputeService(
           List.of(disk),
           keepAs,
           false,
-          PendingRemark.NONE,
+          remark,
           null,
           (vm, disks) -> vm.takeWithMemory(disks, keepAs));
     }

@@ -2,11 +2,13 @@
 package io.varve.engine.internal.disk.snapshot.storage;
 
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -84,6 +86,12 @@ public final class LabelSnapshot extends StepListOperation<LabelSnapshot.Label> 
     SnapshotRow row = tx.snapshotOfLayer(it.layer).orElse(null);
     if (row != null) {
       HoldRow hold = tx.hold(row.id()).orElse(null);
+      DiskRow disk = Layers.requireDisk(tx, row.disk());
+      RemarkRow remark = RemarkRow.of(tx, disk, row.id());
+      if (remark.isFrom(RemarkRow.Origin.REVERT, row.name()) && !row.name().equals(it.name)) {
+        // A name of the user's keeps the state for good, as --keep-as does.
+        remark.withExpiry(null).store(tx, disk.pool());
+      }
       tx.deleteSnapshot(row.id());
       tx.insert(row.withName(it.name, row.automatic() && row.name().equals(it.name)));
       if (it.holder != null) {

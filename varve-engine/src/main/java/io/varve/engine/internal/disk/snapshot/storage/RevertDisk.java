@@ -18,6 +18,7 @@ import io.varve.engine.internal.store.journal.PartialRevert;
 import io.varve.engine.internal.store.journal.SnapshotWatches;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.CloseQuietly;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
@@ -60,6 +61,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// @param next the new active layer
   /// @param keep the name of the snapshot that preserves the current state, with the ID `snapshot`;
   ///   null to discard that state
+  /// @param remark of that snapshot; see [PendingRemark#encode]
   /// @param stamp see [OldLayer#watch]; null if the old layer is missing or destroyed
   record Reverted(
       UUID disk,
@@ -69,6 +71,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
       @Nullable String keep,
       @Nullable UUID snapshot,
       long when,
+      @Nullable String remark,
       @Nullable String stamp) {}
 
   private final Definitions definitions;
@@ -86,8 +89,15 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// Reverts one disk. The caller holds the family's lock, and `keepAs` is an unused name.
   public void revert(ResolvedDisk found, LayerRow target, @Nullable String keepAs)
       throws IOException {
+    revert(found, target, keepAs, PendingRemark.NONE);
+  }
+
+  /// The same, with a remark for the snapshot `keepAs`.
+  public void revert(
+      ResolvedDisk found, LayerRow target, @Nullable String keepAs, PendingRemark remark)
+      throws IOException {
     PoolDirectory poolDir = found.poolDir();
-    Reverted it = prepare(found, target, keepAs, false);
+    Reverted it = prepare(found, target, keepAs, remark, false);
     definitions.renewGenerationIds(List.of(found));
     run(
         poolDir,
@@ -97,6 +107,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
             steps.step(
                 "overlay",
                 () -> {
+                  makeRoom(List.of(found));
                   makeOverlay(poolDir, found.disk(), target, it);
                   Directories.flush(poolDir.folder());
                 }));
@@ -104,7 +115,11 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
 
   /// Checks that the disk can be reverted, and returns the intent.
   private Reverted prepare(
-      ResolvedDisk found, LayerRow target, @Nullable String keepAs, boolean inGroup)
+      ResolvedDisk found,
+      LayerRow target,
+      @Nullable String keepAs,
+      PendingRemark remark,
+      boolean inGroup)
       throws IOException {
     DiskRow disk = found.disk();
     PoolDirectory poolDir = found.poolDir();
@@ -132,6 +147,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         keepAs,
         keepAs == null ? null : context.newId(),
         when,
+        remark.encode(),
         old == null || !Files.exists(poolDir.file(old)) || isDestroyed(poolDir.file(old))
             ? null
             : inGroup ? OldLayer.watch(poolDir.file(old)) : OldLayer.UNWATCHED);
@@ -142,14 +158,18 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// @param targets the layer of each disk's snapshot, in the order of the disks
   /// @param files the VM's auxiliary files, which are reverted with the disks
   public void revertAll(
-      List<ResolvedDisk> disks, List<LayerRow> targets, @Nullable String keepAs, ReturnFiles files)
+      List<ResolvedDisk> disks,
+      List<LayerRow> targets,
+      @Nullable String keepAs,
+      PendingRemark remark,
+      ReturnFiles files)
       throws IOException {
     List<Journal.Part> parts = new ArrayList<>();
     List<Reverted> all = new ArrayList<>();
     List<LiveGroup.Member> group = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
       ResolvedDisk found = disks.get(i);
-      Reverted it = prepare(found, targets.get(i), keepAs, true);
+      Reverted it = prepare(found, targets.get(i), keepAs, remark, true);
       UUID old = Layers.active(context, found.disk()).id();
       group.add(new LiveGroup.Member(found.poolDir().row().id(), old, it.next));
       parts.add(part(found.poolDir(), found.disk().family(), it));
@@ -164,6 +184,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         parts,
         steps ->
             steps
+                .step(null, () -> makeRoom(disks))
                 .step("files", () -> files.prepare(parts))
                 .step(
                     "overlay",
@@ -175,6 +196,15 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
                       }
                     })
                 .step(null, () -> new LiveGroup(context, steps).decide()));
+  }
+
+  /// On a full file system, the overlays take their space from the reserve of the metadata log. The
+  /// old layers cannot provide it, because a crash must leave them intact until the commit point.
+  /// Call it after the intents are stored, whose transaction may renew that reserve.
+  void makeRoom(List<ResolvedDisk> disks) throws IOException {
+    for (PoolDirectory poolDir : disks.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
+      context.rows().shareReserve(poolDir);
+    }
   }
 
   /// The folder that stores the VM's state from before the revert, in the pool of the first disk.
@@ -354,6 +384,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     } else if (it.old != null) {
       tx.update(Layers.require(tx, it.old).withRole(NodeRole.SNAPSHOT, it.when));
       tx.insert(Layers.name(id(it), disk.id(), name(it), it.old, false, it.when));
+      PendingRemark.commit(tx, it.remark, disk, id(it), name(it));
     }
     tx.insert(Layers.newActive(disk, it.next, it.target, it.when));
     tx.update(disk.withActive(it.next, size));

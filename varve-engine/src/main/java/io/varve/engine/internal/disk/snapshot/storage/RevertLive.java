@@ -14,6 +14,7 @@ import io.varve.engine.internal.store.journal.IntentGroup;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -61,13 +62,14 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       @Nullable String keep,
       @Nullable UUID snapshot,
       long when,
+      @Nullable String remark,
       String group,
       String vm,
       String device,
       @Nullable UUID state) {
     /// The equivalent record for an offline disk.
     private RevertDisk.Reverted toOffline() {
-      return new RevertDisk.Reverted(disk, old, target, next, keep, snapshot, when, null);
+      return new RevertDisk.Reverted(disk, old, target, next, keep, snapshot, when, remark, null);
     }
   }
 
@@ -97,6 +99,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       List<LiveDisk> disks,
       List<LayerRow> targets,
       @Nullable String keepAs,
+      PendingRemark remark,
       @Nullable StateSource source)
       throws IOException {
     List<LiveGroup.Member> members = new ArrayList<>();
@@ -117,7 +120,8 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       LiveDisk disk = disks.get(i);
       PoolDirectory poolDir = disk.found().poolDir();
       Reverted it =
-          reverted(session, disk, targets.get(i), members.get(i).next(), keepAs, group, state);
+          reverted(
+              session, disk, targets.get(i), members.get(i).next(), keepAs, remark, group, state);
       all.add(it);
       parts.add(part(poolDir, disk.found().disk().family(), it));
       layers.add(new NewLayer(disk.open(), poolDir.file(PoolDirectory.fileName(it.next)), it.next));
@@ -128,6 +132,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         first ->
             first
                 .onFailure(session::close)
+                .step(null, () -> offline.makeRoom(disks.stream().map(LiveDisk::found).toList()))
                 .step(null, () -> saveState(source, all))
                 .step("overlay", () -> overlays(disks, targets, all))
                 .step("restart", () -> session.vm().restartOn(layers))
@@ -179,6 +184,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       LayerRow target,
       UUID next,
       @Nullable String keepAs,
+      PendingRemark remark,
       String group,
       @Nullable UUID state) {
     DiskRow row = disk.found().disk();
@@ -192,6 +198,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         keepAs,
         keepAs == null ? null : context.newId(),
         Timestamps.next(context.now(), old.createdMillis()),
+        remark.encode(),
         group,
         session.name(),
         disk.open().device(),

@@ -17,15 +17,51 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The snapshots of a source disk.
+/// The snapshots of a source disk. Those that exist only to undo a revert are left out, as if they
+/// had been deleted.
 ///
 /// @param all its own snapshots, on every branch
 /// @param current the one that the disk is backed by; null if that is none of its own
-public record SourceHistory(List<SnapshotView> all, @Nullable SnapshotView current) {
+/// @param skipped the parents of the snapshots that are left out, by the names of those
+/// @param isAhead the disk is backed by such a snapshot, so it differs from `current`
+public record SourceHistory(
+    List<SnapshotView> all,
+    @Nullable SnapshotView current,
+    Map<String, String> skipped,
+    boolean isAhead) {
+  public static final SourceHistory EMPTY = new SourceHistory(List.of(), null, Map.of(), false);
+
   public static SourceHistory of(EngineServices services, DiskAddress disk) {
-    List<SnapshotView> all = services.snapshots().list(disk);
-    return new SourceHistory(
-        all, all.stream().filter(SnapshotView::current).reduce((_, last) -> last).orElse(null));
+    List<SnapshotView> listed = services.snapshots().list(disk);
+    Set<UUID> undo = services.undoSnapshots().apply(disk);
+    SnapshotView top =
+        listed.stream().filter(SnapshotView::current).reduce((_, last) -> last).orElse(null);
+    Map<String, String> skipped = new HashMap<>();
+    for (SnapshotView view : listed) {
+      if (undo.contains(view.id()) && view.parent() != null) {
+        skipped.put(view.name(), view.parent());
+      }
+    }
+    List<SnapshotView> all = listed.stream().filter(view -> !undo.contains(view.id())).toList();
+    if (top == null || !undo.contains(top.id())) {
+      return new SourceHistory(all, top, skipped, false);
+    }
+    String below = skip(skipped, top.name());
+    SnapshotView current =
+        all.stream()
+            .filter(view -> view.name().equals(below))
+            .reduce((_, last) -> last)
+            .orElse(null);
+    return new SourceHistory(all, current, skipped, true);
+  }
+
+  /// This snapshot, or its nearest ancestor that is not skipped.
+  private static String skip(Map<String, String> skipped, String name) {
+    String at = name;
+    for (int i = 0; i < skipped.size(); i++) {
+      at = skipped.getOrDefault(at, at);
+    }
+    return at;
   }
 
   /// A snapshot and its ancestors on this disk, oldest first. Empty for null.
@@ -37,7 +73,7 @@ public record SourceHistory(List<SnapshotView> all, @Nullable SnapshotView curre
     while (at != null) {
       branch.add(at);
       byName.remove(at.name());
-      at = at.parent() == null ? null : byName.get(at.parent());
+      at = at.parent() == null ? null : byName.get(skip(skipped, at.parent()));
     }
     return branch.reversed();
   }

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.core;
+
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
+import io.varve.engine.internal.access.machine.Machine;
+import io.varve.engine.internal.access.machine.RegisteredVm;
+import io.varve.engine.internal.access.machine.VmFirmware;
+import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.disk.snapshot.UndoSnapshots;
+import io.varve.engine.internal.disk.snapshot.compute.TakeInside;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
+import io.varve.engine.internal.store.pool.LayerFiles;
+import io.varve.engine.internal.store.state.SavedVmState;
+import io.varve.engine.internal.store.tree.Layers;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.vm.core.RevertPlan.Step;
+import io.varve.engine.internal.vm.core.VmSnapshots.Coverage;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.view.Undo;
+import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmRollbacks.Spec;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Decides how a revert of a VM can be undone. It adds the VM's definition, firmware state and
+/// hypervisor to what [UndoSnapshots] checks on its disks.
+final class VmUndo {
+  private final VmRollbacksImpl rollbacks;
+  private final Context context;
+  private final UndoSnapshots undoSnapshots;
+
+  VmUndo(VmRollbacksImpl rollbacks) {
+    this.rollbacks = rollbacks;
+    this.context = rollbacks.context();
+    this.undoSnapshots =
+        new UndoSnapshots(context, rollbacks.connector(), rollbacks.snapshotter().snapshotViews());
+  }
+
+  /// Changes nothing. The result is meaningless for a revert that is refused.
+  Undo plan(Machine machine, String target, Spec spec) throws IOException {
+    if (!spec.keepsByDefault()) {
+      return spec.keepAs() == null ? Undo.NONE : Undo.keptAs(spec.keepAs());
+    }
+    RevertPlan plan = rollbacks.plan(machine, target, spec.keeping(null));
+    if (plan.refusal() != null) {
+      return Undo.NONE;
+    }
+    String unchanged = machine.runs() ? null : unchangedSince(machine, plan, target, spec);
+    if (unchanged != null) {
+      return unchanged.equals(target) ? Undo.NONE : Undo.unchangedSince(unchanged);
+    }
+    return keepAs(freeName(machine.found()), machine, target, spec);
+  }
+
+  String freeName(List<ResolvedDisk> disks) throws IOException {
+    return undoSnapshots.freeName(disks);
+  }
+
+  /// Plans to keep the state under this unused name, whether or not it has changes.
+  Undo keepAs(String name, Machine machine, String target, Spec spec) throws IOException {
+    RevertPlan plan = rollbacks.plan(machine, target, spec.keeping(name));
+    if (plan.refusal() != null) {
+      return Undo.NONE;
+    }
+    boolean compute = new SnapshotKinds(context).isCompute(plan.machine().found(), target);
+    boolean whole = plan.steps().contains(Step.KEEP);
+    String obstacle = undoSnapshots.obstacle((whole ? machine : plan.machine()).found(), compute);
+    if (obstacle != null) {
+      return Undo.impossible(obstacle);
+    }
+    try {
+      if (whole) {
+        VmSnapshotSpec forced = VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE);
+        rollbacks.snapshotter().check(machine, machine.found(), name, forced, PendingRemark.NONE);
+      } else if (compute
+          && (plan.steps().contains(Step.LOAD) || plan.steps().contains(Step.SWITCH))) {
+        requireLiveComputeSnapshot(plan, name);
+      }
+      // Keeping the state may need other steps, which have refusals of their own.
+      if (!plan.steps().equals(rollbacks.plan(machine, target, spec.keeping(null)).steps())) {
+        rollbacks.checks().require(machine, plan, target, spec.keeping(name));
+      }
+      return Undo.keptAs(name);
+    } catch (RefusedException e) {
+      return Undo.impossible(e.reason());
+    } catch (StoreException e) {
+      if (e.code() != ProblemCode.NO_SPACE) {
+        throw e;
+      }
+      return Undo.impossible(e.reason());
+    }
+  }
+
+  /// See [io.varve.engine.vm.VmRollbacks#undoObstacle].
+  @Nullable String obstacle(Machine machine) throws IOException {
+    return undoSnapshots.obstacle(machine.found(), false);
+  }
+
+  void warnIfLost(String vm, Undo undo) {
+    undoSnapshots.warnIfLost("VM '" + vm + "'", undo);
+  }
+
+  private void requireLiveComputeSnapshot(RevertPlan plan, String name) throws IOException {
+    String vm = plan.machine().name();
+    boolean memory = plan.steps().contains(Step.LOAD);
+    try (VmSession session = rollbacks.connector().writer(vm)) {
+      TakeInside.requirePossible(session, name, memory);
+      if (memory) {
+        ResolvedDisk first = plan.machine().found().getFirst();
+        Path image = first.poolDir().file(Layers.active(context, first.disk()));
+        FreeSpaceGuard.in(context, LayerFiles.folderOf(image))
+            .requireForMemory(vm, session.vm().memoryBytes());
+      }
+    }
+  }
+
+  /// The snapshot that has everything that the revert replaces, and no other state of any disk;
+  /// null if there is none.
+  private @Nullable String unchangedSince(
+      Machine machine, RevertPlan plan, String target, Spec spec) throws IOException {
+    List<ResolvedDisk> reverted = plan.machine().found();
+    String name = undoSnapshots.unchangedSince(reverted.getFirst(), target);
+    if (name == null) {
+      return null;
+    }
+    Coverage coverage;
+    try {
+      coverage = rollbacks.snapshots().coverage(machine.name(), machine.found(), name);
+    } catch (NotFoundException _) {
+      // It is a snapshot of that disk alone.
+      return null;
+    }
+    for (ResolvedDisk disk : coverage.disks()) {
+      if (!name.equals(undoSnapshots.unchangedSince(disk, target))) {
+        return null;
+      }
+    }
+    return coverage.disks().containsAll(reverted)
+            && !isEdited(machine.name(), coverage.state(), spec)
+        ? name
+        : null;
+  }
+
+  /// True if the firmware state, or a definition that the revert replaces, differs from the saved
+  /// one.
+  private boolean isEdited(String vm, @Nullable SavedVmState state, Spec spec) throws IOException {
+    List<VmFile> files = state == null ? List.of() : state.files();
+    String saved = state == null ? null : state.bootDefinition();
+    RegisteredVm entry = rollbacks.connector().catalog().require(vm);
+    try (VmSession session = rollbacks.connector().hypervisor(entry)) {
+      return (spec.definition() && (saved == null || session.vm().isEditedSince(saved)))
+          || VmFirmware.of(rollbacks.connector().catalog(), vm, session.vm()).differsFrom(files);
+    } catch (VmGoneException _) {
+      return VmFirmware.recorded(rollbacks.connector().catalog(), vm).differsFrom(files);
+    }
+  }
+}
