@@ -35,7 +35,7 @@ test("snapshots a running guest, reverts it and clones its disk", async ({ admin
   await snapshot(page, "live").check();
   await button(page, "Revert").click();
   await expect(page.getByRole("dialog")).toContainText(/main\/shop: .* written since live/);
-  await page.getByLabel("Name of that snapshot").fill("kept");
+  await page.getByLabel("Keep the current state permanently as").fill("kept");
   const before = counted(demo.site).length;
   await submit(page);
   await expect(snapshot(page, "kept")).toBeVisible();

@@ -14,7 +14,6 @@ import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { disksWith, isRunning, type Subject, subjectName, vmSnapshot } from "./subject";
-import { useNameFromTime } from "./TakeDialog";
 
 const REVERT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}/revert";
 
@@ -59,10 +58,11 @@ async function preview(
       return {
         disk: address,
         vms: [],
-        discardsChanges: running || now.changedSinceParent,
+        discardsChanges: running || now.changedSinceParent || Boolean(plan.undoProblem),
         since: now.parent,
         changedBytes: counted ? now.space.dataBytes : null,
         recoverableSeconds: plan.recoverableSeconds,
+        undoProblem: plan.undoProblem,
       };
     }),
   );
@@ -74,20 +74,24 @@ async function preview(
   return { disks, omitted, fetchFrom: plan.fetchFrom };
 }
 
-function Consequence({ previews, keep }: { previews: Preview[]; keep: boolean }) {
+type Fate = { keep: boolean; discard: boolean };
+
+function Consequence({ previews, keep, discard }: { previews: Preview[] } & Fate) {
   const changed = previews.filter((each) => each.discardsChanges);
   if (changed.length === 0)
     return (
       <Note tone="good">Nothing was written since the last snapshot, so nothing is lost.</Note>
     );
-  const seconds = Math.min(...changed.map((each) => each.recoverableSeconds));
+  const seconds = discard ? 0 : Math.min(...changed.map((each) => each.recoverableSeconds));
+  const problem = keep || discard ? null : changed[0]?.undoProblem;
   const title = keep
     ? "The revert undoes these changes, which are kept as a snapshot"
     : seconds > 0
-      ? `These changes are discarded, and can be recovered for ${span(seconds * 1000)}`
+      ? `The revert undoes these changes, which are kept for ${span(seconds * 1000)}`
       : "These changes are lost permanently";
   return (
-    <Note tone={keep ? "info" : "bad"} title={title}>
+    <Note tone={keep || seconds > 0 ? "info" : "bad"} title={title}>
+      {problem && <div>The current state cannot be kept: {problem}.</div>}
       {changed.map(({ disk, since, changedBytes }) => (
         <div key={disk}>
           {disk}: {changedBytes ? size(changedBytes) : "everything"} written{" "}
@@ -124,24 +128,29 @@ export function RevertDialog({ subject, name, target }: Props) {
     ...(vm && !snapshot ? STATIC : {}),
     queryFn: () => preview(subject, name, target, { restart, resume, restoreDefinition }),
   });
-  const [keep, keepInput] = useFlag(true);
-  const [keepName, keepNameInput] = useText(useNameFromTime("before-revert"));
-  const keepAs = keep ? keepName : undefined;
+  const [discard, discardInput] = useFlag();
+  const [keepName, keepNameInput] = useText("");
+  const keepAs = discard || !keepName ? undefined : keepName;
+  const keep = keepAs !== undefined;
 
   async function run() {
-    const { warnings } = vm
+    const reverted = vm
       ? await result(
           longApi.POST(VM_REVERT, {
             params: { path: { vm: vm.name, snapshot: target } },
-            body: { keepAs, restart, resume, restoreDefinition },
+            body: { keepAs, discard, restart, resume, restoreDefinition },
           }),
         )
       : await result(
-          longApi.POST(REVERT, { params: { path: snapshotPath(disk, target) }, body: { keepAs } }),
+          longApi.POST(REVERT, {
+            params: { path: snapshotPath(disk, target) },
+            body: { keepAs, discard },
+          }),
         );
+    const undoSnapshot = "undoSnapshot" in reverted ? reverted.undoSnapshot : null;
     return {
-      text: `Reverted to ${name}.${keepAs ? ` The previous state is ${keepAs}.` : ""}`,
-      warnings,
+      text: `Reverted to ${name}.${undoSnapshot ? ` To undo, revert to ${undoSnapshot}.` : ""}`,
+      warnings: reverted.warnings,
     };
   }
 
@@ -149,6 +158,7 @@ export function RevertDialog({ subject, name, target }: Props) {
     vm ? "vm revert" : "snapshot revert",
     `${subjectName(subject)}@${name}`,
     option("--keep-as", keepAs),
+    discard && "--discard",
     restart && "--restart",
     resume && "--resume",
     restoreDefinition && "--restore-definition",
@@ -158,7 +168,7 @@ export function RevertDialog({ subject, name, target }: Props) {
       title={`Revert ${subjectName(subject)} to ${name}`}
       submitLabel={resume ? "Revert and resume" : restart ? "Revert and restart" : "Revert"}
       command={line}
-      destructive={!keep}
+      destructive={discard || (!keep && query.data?.disks.some((each) => each.undoProblem))}
       ready={query.isSuccess}
       run={run}
     >
@@ -170,7 +180,9 @@ export function RevertDialog({ subject, name, target }: Props) {
       {query.data?.fetchFrom && (
         <Note tone="info">This state is first fetched from {place(query.data.fetchFrom)}.</Note>
       )}
-      <Loaded query={query}>{({ disks }) => <Consequence previews={disks} keep={keep} />}</Loaded>
+      <Loaded query={query}>
+        {({ disks }) => <Consequence previews={disks} keep={keep} discard={discard} />}
+      </Loaded>
       {query.data && query.data.omitted.length > 0 && (
         <Note tone="warn" title="Not restored as in the snapshot">
           {query.data.omitted.map((line) => (
@@ -184,16 +196,16 @@ export function RevertDialog({ subject, name, target }: Props) {
           snapshot.
         </Note>
       )}
-      <Checkbox
-        label="Keep the current state as a snapshot"
+      <TextInput
+        label="Keep the current state permanently as"
         description={compute && resume ? "It includes the guest's memory." : undefined}
+        placeholder="Optional"
+        disabled={discard}
         data-autofocus
-        name="keep"
-        {...keepInput}
+        name="keepAs"
+        {...keepNameInput}
       />
-      {keep && (
-        <TextInput label="Name of that snapshot" required name="keepAs" {...keepNameInput} />
-      )}
+      <Checkbox label="Discard the current state" name="discard" {...discardInput} />
       {hasMemory && (
         <Checkbox label="Resume from the snapshot's memory" name="resume" {...resumeInput} />
       )}

@@ -103,9 +103,8 @@ export function ProtectGroupDialog({ vms, targets }: Group) {
 }
 
 function RevertGroupDialog({ vms, snapshot, target }: GroupSnapshot) {
-  const keepAs = useNameFromTime("before-revert");
   const params = { path: { snapshot: target } };
-  const body = { vms, keepAs, restart: true };
+  const body = { vms, restart: true };
   const revert = (dryRun: boolean) =>
     result(
       (dryRun ? api : longApi).POST(`${SNAPSHOT}/revert`, { params, body: { ...body, dryRun } }),
@@ -119,12 +118,17 @@ function RevertGroupDialog({ vms, snapshot, target }: GroupSnapshot) {
         {preview.vms.map(
           (each) =>
             "refusal" in each && (
-              <Note key={each.vm} tone={each.refusal ? "bad" : "info"} title={each.vm}>
+              <Note
+                key={each.vm}
+                tone={each.refusal || each.undoProblem ? "bad" : "info"}
+                title={each.vm}
+              >
                 {each.refusal?.detail ??
                   [
                     `Reverts ${each.disks.join(", ")}.`,
                     each.effect !== "none" && "Its guest is reset.",
                     each.problem,
+                    each.undoProblem && `Its current state is lost: ${each.undoProblem}.`,
                   ]
                     .filter(Boolean)
                     .join(" ")}
@@ -143,13 +147,13 @@ function RevertGroupDialog({ vms, snapshot, target }: GroupSnapshot) {
       title={`Revert the group to ${snapshot}`}
       submitLabel="Revert"
       destructive
-      command={command("vm revert", `${vms}@${snapshot}`, "--restart", ["--keep-as", keepAs])}
+      command={command("vm revert", `${vms}@${snapshot}`, "--restart")}
       plan={plan}
       run={run}
     >
       <div>
-        Reverts {vms.join(", ")}, and resets those that are running. The current state of their
-        disks is kept as {keepAs}.
+        Reverts {vms.join(", ")}, and resets those that are running. Their current state is kept for
+        24 hours, as a snapshot whose name starts with before-revert.
       </div>
     </ActionDialog>
   );

@@ -11,7 +11,7 @@ varve pool create main /var/lib/libvirt/images/varve
 varve vm adopt shop --pool main
 varve vm snapshot shop@monday
 varve vm snapshot shop@lunch --memory
-varve vm revert shop@lunch --restart --yes
+varve vm revert shop@lunch --restart --discard --yes
 echo secret >password
 varve repo add offsite /srv/backups --password-file "$PWD/password"
 varve backup create shop offsite

@@ -7,7 +7,11 @@ import static io.varve.engine.TestBed.POOL;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.view.Internals;
@@ -248,6 +252,26 @@ final class UndoRevertTest {
       assertThat(warnings).singleElement().asString().contains("could not be kept");
       own.write("d", MIB, 3, MIB);
       assertThat(own.read("d", 0)).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void itGoesOnlyIfThatLetsAScheduleContinue() throws IOException {
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(root, 128 * MIB);
+        TestBed own = prepared(new TestBed(small.root()).withPool())) {
+      own.write("d", 0, 2, 40 * MIB);
+      String kept = revert(own, "good");
+      own.write("d", 0, 3, 20 * MIB);
+      Keep keep = Keep.parse("7d");
+      ScheduleSubject disk = ScheduleSubject.disk("p/d");
+
+      own.varve.schedules().set(new Schedule(disk, keep, Cadence.of(keep), 10, false));
+      upkeep(own);
+      assertThat(names(own)).containsExactly("good", kept);
+
+      own.varve.schedules().set(new Schedule(disk, keep, Cadence.of(keep), 30, false));
+      upkeep(own);
+      assertThat(names(own)).hasSize(2).doesNotContain(kept);
     }
   }
 

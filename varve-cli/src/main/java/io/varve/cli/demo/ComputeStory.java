@@ -21,7 +21,7 @@ final class ComputeStory {
     scene.again("takes new orders", DISK, "start", "tuesday");
     scene.varve("snapshot", "create", DISK + "@tuesday");
     scene.again("is attacked", DISK, "tuesday", "wednesday");
-    scene.varve("snapshot", "revert", DISK + "@monday", "--yes");
+    scene.varve("snapshot", "revert", DISK + "@monday", "--discard", "--yes");
     scene.look(DISK, "start");
     scene.varve("snapshot", "revert", DISK + "@tuesday");
     scene.look(DISK, "tuesday");

@@ -62,7 +62,7 @@ final class VmStory {
     scene.narrator.guest(
         "has reached number %d; @noon contains number %d".formatted(vm.awaitMore(SOME), kept), "");
     long told = vm.told();
-    scene.varve("vm", "revert", "kiosk@noon", "--restart", "--yes");
+    scene.varve("vm", "revert", "kiosk@noon", "--restart", "--discard", "--yes");
     vm.awaitMore(SOME);
     int first = vm.firstBack(told);
     scene.verdicts.add(first == kept + 1, "the guest restarted and continued with number " + first);

@@ -194,7 +194,7 @@ final class Checks {
   }
 
   private String revert() throws IOException {
-    varve("vm", "revert", reference.address(), "--restart");
+    varve("vm", "revert", reference.address(), "--restart", "--discard");
     startedAt = requireBootedFrom(vm, reference).last();
     return "the guest restarted from block " + reference.last();
   }

@@ -66,7 +66,7 @@ public final class DeferredWork {
   }
 
   /// A revert gives one to the state that it replaces.
-  private static boolean setsExpiry(Record request) {
+  static boolean setsExpiry(Record request) {
     return switch (request) {
       case RevertDisk _, RevertVm _, RevertVmGroup _ -> true;
       default -> RecordFields.value(request, "expires") != null;

@@ -9,6 +9,7 @@ import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.snapshot.CreateSnapshot;
 import io.varve.api.snapshot.DeleteSnapshot;
+import io.varve.api.snapshot.RevertDisk;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.engine.DiskAddress;
@@ -124,6 +125,17 @@ class DeferredWorkTest {
 
   private List<String> command(Runnable work) {
     return command(OpsBed.ADMIN, work);
+  }
+
+  @Test
+  void aRevertEnablesTheTimerForTheStateThatItKeeps() {
+    RevertDisk revert = new RevertDisk("p", "shop", "a", null, false, false);
+    setsExpiry = DeferredWork.setsExpiry(revert);
+    bed.write("p/shop", 0, 4096);
+
+    command(() -> bed.call(SnapshotOperations.REVERT, revert));
+
+    assertThat(timer.state).isEqualTo(UpkeepTimer.State.RUNNING);
   }
 
   private boolean statusFails() throws IOException {

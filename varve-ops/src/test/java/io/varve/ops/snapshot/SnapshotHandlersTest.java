@@ -16,6 +16,7 @@ import io.varve.api.snapshot.ListSnapshots;
 import io.varve.api.snapshot.Recoverable;
 import io.varve.api.snapshot.RevertDisk;
 import io.varve.api.snapshot.RevertPreview;
+import io.varve.api.snapshot.SelectSnapshots;
 import io.varve.api.snapshot.Snapshot;
 import io.varve.api.snapshot.SnapshotNode;
 import io.varve.api.snapshot.SnapshotOperations;
@@ -119,6 +120,18 @@ class SnapshotHandlersTest {
     assertThat(bed.call(SnapshotOperations.PREVIEW_REVERT, discarding).recoverableSeconds())
         .isZero();
     assertThat(bed.call(SnapshotOperations.REVERT, revert).recoverable()).hasSize(1);
+  }
+
+  @Test
+  void theStateBeforeARevertDisplacesNoSnapshotInASelection() {
+    take("s", null);
+    bed.write("a", 0, 4096);
+    bed.call(SnapshotOperations.REVERT, new RevertDisk("p", "a", "s", null, false, false));
+
+    assertThat(
+            bed.call(SnapshotOperations.SELECT, new SelectSnapshots(List.of("p/a"), null, "1"))
+                .snapshots())
+        .isEmpty();
   }
 
   @Test

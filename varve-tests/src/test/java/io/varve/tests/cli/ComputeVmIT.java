@@ -135,8 +135,8 @@ class ComputeVmIT {
     assertThat(bed.file("web")).isEqualTo(active);
 
     JsonNode preview = ok("vm revert web@a --dry-run --json").json();
-    assertThat(preview.get("recoverableSeconds").asLong()).isZero();
-    assertThat(ok("vm revert web@a --yes").out()).contains("guest resumed");
+    assertThat(preview.get("recoverableSeconds").asLong()).isEqualTo(86_400);
+    assertThat(ok("vm revert web@a --discard --yes").out()).contains("guest resumed");
     assertThat(history()).containsExactly("new storage -", "*a compute new", "b compute a");
     write(5, 1);
     assertThat(ok("vm revert web@a --restart --keep-as kept --yes").out())
@@ -146,7 +146,7 @@ class ComputeVmIT {
     new Cli(bed.folder.resolve("home"), Map.of(), () -> later).run("upkeep");
     assertThat(history()).containsExactly("new storage -", "*a compute new", "kept compute a");
     assertThat(read(1)).isEqualTo(3);
-    ok("vm revert web@kept --yes");
+    ok("vm revert web@kept --discard --yes");
     assertThat(read(1)).isEqualTo(5);
     assertThat(read(0)).isEqualTo(2);
 
@@ -170,7 +170,7 @@ class ComputeVmIT {
     write(2, 0);
 
     ok("vm delete web@old --yes");
-    ok("vm revert web@a --yes");
+    ok("vm revert web@a --discard --yes");
     assertThat(read(0)).isEqualTo(1);
   }
 
@@ -193,7 +193,7 @@ class ComputeVmIT {
 
     assertThat(history()).contains("a storage old").noneMatch(each -> each.contains("compute"));
     assertThat(read(0)).isEqualTo(2);
-    ok("vm revert web@a --yes");
+    ok("vm revert web@a --discard --yes");
     assertThat(read(0)).isEqualTo(1);
     ok("vm resume web");
     assertThat(ok("snapshot show web@a").out()).contains("lunch");
@@ -213,7 +213,7 @@ class ComputeVmIT {
     assertThat(ok("vm show web --json").json().at("/snapshots/0/files").toString())
         .contains("uefi-vars");
     bed.start("web");
-    assertThat(ok("vm revert web@a --restart --yes").out()).contains("guest restarted");
+    assertThat(ok("vm revert web@a --restart --discard --yes").out()).contains("guest restarted");
     ok("vm delete web@a --yes");
     assertThat(history()).isEmpty();
   }

@@ -160,7 +160,7 @@ class FiveWeeksIT {
 
     for (int each : retained) {
       String source = retained.indexOf(each) % 2 == 0 ? "" : " --fetch-from repo::offsite";
-      ok("vm revert web@%s --restart --yes%s".formatted(nameAt(each), source));
+      ok("vm revert web@%s --restart --discard --yes%s".formatted(nameAt(each), source));
       bed.virsh("destroy", "web");
       assertThat(Arrays.mismatch(ok("disk read p/web 0 1M").bytes(), contentAt(each)))
           .as(nameAt(each))

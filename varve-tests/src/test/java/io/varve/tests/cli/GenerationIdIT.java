@@ -99,7 +99,7 @@ class GenerationIdIT {
 
     renews("vm revert web@a --yes");
     assertThat(seen).noneMatch(bed.stored("web")::contains);
-    renews("vm revert web@a --restart --yes");
+    renews("vm revert web@a --restart --discard --yes");
     renewsWhileOff("vm revert web@a --yes");
     renewsWhileOff("snapshot revert web@a --yes");
   }

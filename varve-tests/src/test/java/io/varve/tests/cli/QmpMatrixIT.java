@@ -98,7 +98,7 @@ class QmpMatrixIT {
       varve.ok("clone", "fast", "a@three", "copy");
 
       qemu.io("write -P 4 0 64k");
-      varve.ok("vm", "revert", "web@one", "--restart", "--yes");
+      varve.ok("vm", "revert", "web@one", "--restart", "--discard", "--yes");
       qemu.awaitEvent("RESET");
       assertThat(qemu.status()).isEqualTo("running");
       assertThat(openFiles(qemu)).containsOnly(file("a"), snapshot("a@one"));
@@ -268,7 +268,7 @@ class QmpMatrixIT {
       addVm();
       qemu.ask("set-action", "{'reboot': 'shutdown'}");
       qemu.io("write -P 1 0 64k");
-      varve.ok("vm", "revert", "web@one", "--restart", "--yes");
+      varve.ok("vm", "revert", "web@one", "--restart", "--discard", "--yes");
       qemu.awaitEvent("RESET");
       assertThat(openFiles(qemu)).containsOnly(file("a"), snapshot("a@one"));
       assertThat(qemu.status()).isEqualTo("running");
@@ -291,7 +291,7 @@ class QmpMatrixIT {
       varve.ok("vm", "snapshot", "web@one");
       for (int i = 0; i < 2; i++) {
         qemu.io("write -P 2 0 128k");
-        varve.ok("vm", "revert", "web@one", "--restart", "--yes");
+        varve.ok("vm", "revert", "web@one", "--restart", "--discard", "--yes");
         assertThat(settings(qemu)).isEqualTo(settings);
       }
       qemu.ask("block_resize", "{'node-name': '%s', 'size': 8388608}".formatted(root(qemu)));
