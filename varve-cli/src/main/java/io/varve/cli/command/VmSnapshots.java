@@ -525,12 +525,12 @@ final class VmSnapshots {
 
     private List<String> lines(Session session, List<RevertedVm> vms, String snapshot) {
       List<String> lines = new ArrayList<>();
-      vms.forEach(vm -> lines.addAll(lines(session, vm, snapshot)));
+      vms.forEach(vm -> lines.addAll(lines(vm, snapshot)));
       lines.addAll(RevertText.undoVms(session, vms, definition ? " --restore-definition" : ""));
       return lines;
     }
 
-    private List<String> lines(Session session, RevertedVm reverted, String snapshot) {
+    private List<String> lines(RevertedVm reverted, String snapshot) {
       Vm vm = reverted.vm();
       List<String> lines = new ArrayList<>();
       lines.add(

@@ -19,7 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
 /// An operation of the API names the jobs that it leaves behind.
 class LeftJobsTest {
   private static final String SHOP = "/pools/p/disks/shop";
-  private static final Map<String, Boolean> BACKGROUND = Map.of("background", true);
+  private static final Map<String, Boolean> BACKGROUND =
+      Map.of("background", true, "discard", true);
 
   @TempDir Path folder;
   @TempDir Path sockets;

@@ -128,13 +128,34 @@ class LongHistoryTest {
   }
 
   private static RevertVm revert(String snapshot) {
-    return RevertVm.of("shop", snapshot).build();
+    return RevertVm.of("shop", snapshot).discard(true).build();
   }
 
   private void assertReverts(String snapshot, GuestState expected) throws IOException {
     host.call(VmOperations.REVERT, revert(snapshot));
     assertThat(shop.domain.read()).as(snapshot).isEqualTo(expected);
     shop.state = expected;
+  }
+
+  @Test
+  void theStateBeforeARevertIsNotBackedUpAndDisplacesNothing() throws IOException {
+    addRepository();
+    protect("7h", null, REPOSITORY);
+    pass(3);
+    GuestState before = shop.domain.read();
+    RevertVm request = RevertVm.of("shop", taken.firstEntry().getKey()).build();
+
+    String kept = host.call(VmOperations.REVERT, request).undoSnapshot();
+    site.upkeep(host);
+    assertThat(kept).startsWith("before-revert-");
+    assertThat(host.problems()).isEmpty();
+    assertReverts(kept, before);
+    site.upkeep(host);
+    pass(1);
+
+    assertThat(local()).contains(kept);
+    assertThat(storedIn(REPOSITORY)).doesNotContain(kept).containsAll(taken.keySet());
+    assertThat(host.problems()).isEmpty();
   }
 
   @ParameterizedTest

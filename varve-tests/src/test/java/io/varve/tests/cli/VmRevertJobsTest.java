@@ -28,7 +28,9 @@ class VmRevertJobsTest {
     varve.ok("vm", "delete", "web@first", "--yes");
 
     JsonNode named =
-        varve.ok("vm", "revert", "web@second", "--yes", "--background", "--json").json();
+        varve
+            .ok("vm", "revert", "web@second", "--discard", "--yes", "--background", "--json")
+            .json();
 
     JsonNode queued = varve.ok("job", "list", "--json").json().required("jobs").required(0);
     assertThat(named.required("jobs")).containsExactly(queued.required("id"));
