@@ -8,6 +8,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.Schedule;
@@ -202,6 +203,26 @@ final class UndoRevertTest {
       assertThat(link.send("d").problem()).isNull();
       assertThat(there.read("d", 0)).isEqualTo(3);
     }
+  }
+
+  @Test
+  void onExternalStorageItIsAComputeSnapshot() throws IOException {
+    bed.varve.pools().create(PoolSpec.external("x", Files.createDirectory(root.resolve("lun"))));
+    bed.varve.disks().create("x", "e", DiskSpec.of(MIB));
+    bed.varve.snapshots().create(at("e"), "good", SnapshotKindChoice.AUTO);
+    bed.write("e", 0, 2, BLOCK);
+
+    bed.varve.snapshots().revert(at("e@good"), null);
+    String kept = bed.varve.snapshots().list(at("e")).getLast().name();
+    assertThat(bed.read("e", 0)).isZero();
+    assertThat(Internals.of(bed.varve).diskRollbacks().undoSnapshots(at("e"))).hasSize(1);
+    bed.varve.snapshots().revert(at("e@" + kept), null);
+    passHours(25);
+
+    assertThat(bed.varve.snapshots().list(at("e")))
+        .extracting(SnapshotView::name)
+        .containsExactly("good");
+    assertThat(bed.read("e", 0)).isEqualTo(2);
   }
 
   @Test

@@ -96,7 +96,7 @@ class VmGroupIT {
     assertThat(state("app")).isEqualTo("running");
 
     bed.virsh("resume", "db");
-    varve.ok("vm", "revert", "app,db@one", "--restart", "--yes");
+    varve.ok("vm", "revert", "app,db@one", "--restart", "--discard", "--yes");
     assertThat(List.of(state("app"), state("db"))).containsOnly("running");
 
     varve.ok("vm", "clone", "app,db", "test", "--instant", "--start");
