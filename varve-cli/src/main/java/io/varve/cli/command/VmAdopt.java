@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
           + " systems, images with internal snapshots and base images that others use are copied,"
           + " and the originals stay. For a running VM, that uses libvirt's block copy.",
       "",
-      "Backing files and libvirt's snapshots become Varve snapshots, without saved memory, and"
+      "Backing files and libvirt's snapshots become Varve snapshots, with their saved memory, and"
           + " libvirt's records of them are deleted. CD-ROMs and other devices that cannot be"
           + " adopted are listed. Encrypted disks are refused. If the command is interrupted, run"
           + " it again.",

@@ -4,6 +4,8 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
 import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
@@ -269,6 +271,41 @@ class VmAdoptIT {
     assertThat(content(bed.file("mail"))).containsExactly(0, 0, 3, 4);
     bed.start("mail");
     cli.ok("doctor");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aSnapshotKeepsItsMemory(boolean external) throws IOException {
+    String vm = external ? "outer" : "inner";
+    daemon.define(vm, image(vm + ".qcow2"));
+    bed.start(vm);
+    // A register of the clock's RAM, which a boot would not set.
+    bed.virsh("suspend", vm);
+    monitor(vm, "o /b 0x70 0x7e");
+    monitor(vm, "o /b 0x71 0x5a");
+    for (String name : List.of("lost", "warm")) {
+      if (external) {
+        bed.virsh("snapshot-create-as", vm, name, "--memspec", bed.folder + "/" + name);
+      } else {
+        bed.virsh("snapshot-create-as", vm, name);
+      }
+    }
+    bed.virsh("destroy", vm);
+    Files.deleteIfExists(bed.folder.resolve("lost"));
+
+    String report = adopt(vm);
+
+    assertThat(report).doesNotContain("'warm' is adopted without");
+    assertThat(report.contains("'lost' is adopted without")).isEqualTo(external);
+    cli.ok("vm", "revert", vm + "@warm", "--resume", "--yes");
+    bed.virsh("suspend", vm);
+    monitor(vm, "o /b 0x70 0x7e");
+    assertThat(monitor(vm, "i /b 0x71")).contains("= 0x5a");
+    cli.ok("doctor");
+  }
+
+  private String monitor(String vm, String command) throws IOException {
+    return bed.virsh("qemu-monitor-command", vm, "--hmp", command);
   }
 
   @Test

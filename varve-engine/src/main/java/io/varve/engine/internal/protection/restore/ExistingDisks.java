@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
+import io.varve.engine.model.VmView;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Disks;
 import io.varve.engine.Vms;
@@ -272,7 +273,8 @@ final class ExistingDisks implements RestoreTarget {
     context.step("failback", "generation");
   }
 
-  /// Returns false, and changes nothing, if there is no VM, or if it has gained or lost a disk.
+  /// Returns false, and changes nothing, if there is no VM, if it has gained or lost a disk, or if
+  /// the targets are snapshots of single disks.
   private boolean revertWholeVm(List<DiskAddress> targets) {
     String name = owner.name();
     if (name == null
@@ -282,10 +284,15 @@ final class ExistingDisks implements RestoreTarget {
       return false;
     }
     Vms vms = attempt.dependencies().services().vms();
-    String before = vms.show(name).problem();
-    String problem =
-        vms.revert(name, Resolver.snapshotName(targets.getFirst()), VmRevertSpec.DISCARD).problem();
-    if (problem != null && !problem.equals(before)) {
+    VmView before = vms.show(name);
+    String snapshot = Resolver.snapshotName(targets.getFirst());
+    if (before.snapshots().stream()
+        .filter(each -> each.name().equals(snapshot) && each.problem() == null)
+        .noneMatch(each -> each.ids().size() == targets.size() && each.excluded().isEmpty())) {
+      return false;
+    }
+    String problem = vms.revert(name, snapshot, VmRevertSpec.DISCARD).problem();
+    if (problem != null && !problem.equals(before.problem())) {
       attempt.warn(problem);
     }
     return true;

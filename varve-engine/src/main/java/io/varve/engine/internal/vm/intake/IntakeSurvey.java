@@ -175,6 +175,10 @@ public final class IntakeSurvey {
     return Objects.requireNonNull(disks.get(member.device()));
   }
 
+  boolean isOnAllDisks(Group group) {
+    return group.members.size() == disks.size();
+  }
+
   boolean isRunning() {
     return vm.state() != VmState.OFF;
   }

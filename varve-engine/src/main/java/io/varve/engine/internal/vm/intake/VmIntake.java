@@ -190,6 +190,8 @@ final class VmIntake implements Closeable {
                 own.bootDefinition(),
                 own.record().files(),
                 own.files()));
+      } else if (survey.isOnAllDisks(group)) {
+        saveState(survey, group, new Contents(Consistency.CRASH, null, null, List.of(), List.of()));
       }
     }
     for (DiskIntake disk : disks) {
@@ -230,7 +232,8 @@ final class VmIntake implements Closeable {
             taken,
             level,
             level,
-            session.vm().program(),
+            // With a program but no definition, it would be the record of a single disk.
+            contents.definition == null ? null : session.vm().program(),
             group.members(),
             contents.files,
             connector.catalog().id(session.name()).orElse(null));

@@ -46,7 +46,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Moves the disks of a VM into a pool (ADR 47).
 ///
-/// 1. Every layer gets its name in the pool, as a copy or as a hard link. No source file changes.
+/// 1. Every layer gets its name in the pool, as a copy or as a hard link. The memory of libvirt's
+///    snapshots is copied. No source file changes.
 /// 2. The VM switches to the new active layers. This is the commit point of each disk.
 /// 3. The linked files, which the VM now only reads, get their headers and lose their old names.
 public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
@@ -81,6 +82,11 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
                   layer.moved() ? "link" : "copy", () -> bring(poolDir, session, item, layer));
             }
             first.step("overlay", () -> createActive(poolDir, item, scan.isRunning()));
+          }
+          for (ForeignMemory memory : scan.memories()) {
+            Path top = scan.items().getFirst().tree().top().file();
+            first.step(
+                "memory", () -> ForeignSnapshots.saveMemory(context, poolDir, session, memory, top));
           }
           first.step(null, () -> Directories.flush(poolDir.folder()));
           for (VmScan.Item item : scan.items()) {
@@ -225,6 +231,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     AtomicReference<Handover.Outcome> found = new AtomicReference<>(Handover.Outcome.SWITCHED);
     steps
         .beforeRecovery(() -> found.set(handover.settle(connector)))
+        .onRollback(null, () -> ForeignSnapshots.discardMemory(context, poolDir, plan.disk()))
         .onRollback("undo", () -> undo(steps, plan, found.get()))
         .commitPoint(() -> !isUsed(steps, plan) && isCommitted(steps, plan, found.get()))
         .unlessUsed(() -> isUsed(steps, plan))

@@ -3,6 +3,14 @@ package io.varve.engine.internal.vm.relocate;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.engine.internal.store.pool.Fence;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.disk.integrity.OutsideChanges;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.store.state.VmStates;
+import io.varve.engine.internal.store.state.SavedVmState;
+import io.varve.engine.internal.access.machine.VmCatalog;
+import java.nio.file.Path;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.pool.Context;
@@ -61,7 +69,8 @@ public final class ForeignSnapshots {
   /// Describes the parts of these snapshots that the adoption omits.
   ///
   /// @param adopted the snapshot names that each device has in Varve
-  public List<String> notes(Map<String, List<String>> adopted) {
+  /// @param withMemory those whose memory is kept
+  List<String> notes(Map<String, List<String>> adopted, List<VmStorage.Snapshot> withMemory) {
     List<String> notes = new ArrayList<>();
     names.forEach((record, name) -> {
       List<String> missing =
@@ -74,8 +83,14 @@ public final class ForeignSnapshots {
             ("libvirt's snapshot '%s' is not adopted for %s, so its record stays; do not revert to"
                     + " it")
                 .formatted(record.name(), String.join(", ", missing)));
-      } else if (record.memory()) {
-        notes.add("snapshot '%s' is adopted without its memory".formatted(name));
+      } else if (record.memory() && !withMemory.contains(record)) {
+        notes.add(
+            "snapshot '%s' is adopted without its memory, which is missing or does not match its disks"
+                .formatted(name));
+      } else if (record.memory() && record.memoryFile() != null) {
+        notes.add(
+            "%s, the memory of '%s', is copied and stays in place"
+                .formatted(record.memoryFile(), name));
       }
     });
     return notes;
@@ -125,16 +140,71 @@ public final class ForeignSnapshots {
       List<StateRecord.Member> members,
       ResolvedDisk first)
       throws IOException {
-    UUID id = UUID.nameUUIDFromBytes(members.getFirst().snapshot().toString().getBytes(UTF_8));
+    UUID id = idOf(members);
+    UUID vmId = new VmCatalog(context).id(vm).orElse(null);
+    StateFolder folder = StateFolder.of(context, first.poolDir());
+    SavedVmState saved = new VmStates(context).of(members.getFirst().snapshot()).orElse(null);
+    if (saved != null && saved.memory() != null && saved.record().disks().equals(members)) {
+      folder.update(saved.record().withVmId(vmId));
+      for (StateRecord.Member member : members) {
+        SnapshotRow row =
+            context.read(tx -> tx.snapshot(member.disk(), nameOf(record))).orElseThrow();
+        new OutsideChanges(context, first.poolDir()).watch(row.layer());
+      }
+      return;
+    }
     Consistency level = record.off() ? Consistency.OFF : Consistency.CRASH;
     long taken = record.taken().toEpochMilli();
     StateRecord state =
-        new StateRecord(id, vm, nameOf(record), taken, level, level, null, members, List.of());
-    StateFolder folder = StateFolder.of(context, first.poolDir());
+        new StateRecord(id, vm, nameOf(record), taken, level, level, null, members, List.of(), vmId);
     folder.discard(id);
     folder.begin(
         state, record.definition(), first.poolDir().file(Layers.active(context, first.disk())));
     folder.seal(state);
     folder.complete(id);
+  }
+
+  private static UUID idOf(List<StateRecord.Member> members) {
+    return UUID.nameUUIDFromBytes(members.getFirst().snapshot().toString().getBytes(UTF_8));
+  }
+
+  /// Writes the VM state of a snapshot with memory, before its disks are adopted. The adoption's
+  /// journal entries keep it from being deleted as unused until then.
+  ///
+  /// @param layer a file of the VM, whose owner must be able to read the memory
+  static void saveMemory(
+      Context context, PoolDirectory poolDir, VmSession session, ForeignMemory memory, Path layer)
+      throws IOException {
+    VmStorage.Snapshot record = memory.record();
+    List<StateRecord.Member> members = memory.members(poolDir.row().id());
+    Map.Entry<VmDiskPlan, VmDiskPlan.Frozen> first = memory.layers().entrySet().iterator().next();
+    StateRecord state =
+        new StateRecord(
+            idOf(members),
+            session.name(),
+            first.getValue().snapshot(),
+            record.taken().toEpochMilli(),
+            Consistency.MEMORY,
+            Consistency.MEMORY,
+            session.vm().program(),
+            members,
+            List.of());
+    context.config().progress().progress("copy the memory of '%s'".formatted(record.name()), 0, 0);
+    StateFolder folder =
+        StateFolder.of(context, poolDir).stagedIn(Fence.of(poolDir, first.getKey().family()));
+    folder.begin(state, record.definition(), layer);
+    folder.addMemory(state.id(), memory.content());
+    folder.seal(state);
+    folder.complete(state.id());
+  }
+
+  /// Deletes what [#saveMemory] has written for a disk whose adoption is rolled back.
+  static void discardMemory(Context context, PoolDirectory poolDir, UUID disk) throws IOException {
+    StateFolder folder = StateFolder.of(context, poolDir);
+    for (SavedVmState state : folder.all()) {
+      if (state.record().disks().stream().anyMatch(member -> member.disk().equals(disk))) {
+        folder.discard(state.record().id());
+      }
+    }
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.internal.vm.core.VmsImpl;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
@@ -34,7 +35,7 @@ public record RelocationsImpl(
     VmDisks vmDisks,
     ImageFiles imageFiles,
     VmProtection protection,
-    Vms vms,
+    VmsImpl vms,
     MirrorDisks mirrors,
     Consumer<String> refreshAdopted)
     implements Relocations {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.internal.vm.core.VmsImpl;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -57,7 +58,7 @@ record VmAdoption(
     OperationRunner operations,
     VmConnector connector,
     VmDisks vmDisks,
-    Vms vms,
+    VmsImpl vms,
     MirrorDisks mirrors,
     DiskMoves moves,
     VmAdoptSpec spec) {
@@ -103,6 +104,8 @@ record VmAdoption(
         if (known == null) {
           vms.add(name, spec.address());
           registered = true;
+        } else {
+          vms.snapshots().writeRecords(name, vmDisks.recordedDisks(known));
         }
         if (!scan.families().isEmpty()) {
           adopt(poolDir, name, scan, scan.families());
@@ -253,11 +256,13 @@ record VmAdoption(
                 .takeOver(context, session, disks);
             saveState(session, scan, disks);
           }
+          vms.snapshots().writeRecords(name, List.copyOf(disks.values()));
           return true;
         });
   }
 
-  /// Makes `@adopted` a VM snapshot, if one switch has taken it on all disks.
+  /// Makes `@adopted` a VM snapshot, if one switch has taken it on all disks. That of a disk that
+  /// is adopted later shows no state of the other disks, and is a snapshot of that disk alone.
   private void saveState(VmSession session, VmScan scan, Map<String, ResolvedDisk> disks)
       throws IOException {
     List<VmDiskPlan> plans = scan.items().stream().map(VmScan.Item::plan).toList();

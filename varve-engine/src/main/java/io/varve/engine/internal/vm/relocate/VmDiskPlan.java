@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import java.util.Optional;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -61,6 +62,10 @@ record VmDiskPlan(
 
   Frozen layer(UUID id) {
     return layers.stream().filter(layer -> layer.id.equals(id)).findFirst().orElseThrow();
+  }
+
+  Optional<Frozen> named(String snapshot) {
+    return layers.stream().filter(layer -> layer.snapshot.equals(snapshot)).findFirst();
   }
 
   VarveIdentity identity(Frozen layer) {

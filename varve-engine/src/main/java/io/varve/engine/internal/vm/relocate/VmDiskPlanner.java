@@ -50,13 +50,16 @@ final class VmDiskPlanner {
   }
 
   private final Context context;
+  private final long instant;
   private final SourceTree tree;
   private final ForeignSnapshots foreign;
   private final Set<String> names;
   private final List<State> states = new ArrayList<>();
   private final Map<SourceImage, String> kept = new LinkedHashMap<>();
 
-  VmDiskPlanner(Context context, SourceTree tree, ForeignSnapshots foreign) {
+  /// @param instant the time of the adoption, which is the same for all disks
+  VmDiskPlanner(Context context, SourceTree tree, ForeignSnapshots foreign, long instant) {
+    this.instant = instant;
     this.context = context;
     this.tree = tree;
     this.foreign = foreign;
@@ -186,7 +189,7 @@ final class VmDiskPlanner {
     VmStorage.Snapshot record = tree.snapshotIn(image);
     if (image.equals(tree.top())) {
       state.name = FreeNames.derive(ADOPTED, names);
-      state.when = context.now();
+      state.when = instant;
     } else if (record != null) {
       describe(state, record);
     } else {

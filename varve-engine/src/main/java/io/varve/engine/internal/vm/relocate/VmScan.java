@@ -74,7 +74,9 @@ public final class VmScan implements Closeable {
   private final List<String> notes = new ArrayList<>();
   private final Map<String, List<String>> snapshotNames = new LinkedHashMap<>();
   private final List<SourceTree> preallocated = new ArrayList<>();
+  private final List<ForeignMemory> memories = new ArrayList<>();
   private boolean running;
+  private long instant;
 
   public VmScan(Context context, PoolDirectory poolDir, VmAdoptSpec spec) {
     this.context = context;
@@ -112,6 +114,7 @@ public final class VmScan implements Closeable {
     if (snapshotNames.isEmpty() && trees.isEmpty()) {
       throw nothingToAdopt(session.name());
     }
+    instant = context.now();
     for (SourceTree tree : trees) {
       plan(session.name(), tree, foreign, shared(tree, drives, readers), drives);
     }
@@ -123,7 +126,11 @@ public final class VmScan implements Closeable {
     if (!trees.isEmpty()) {
       NextStartGuard.requireNotSavedToFile(session);
     }
-    notes.addAll(foreign.notes(snapshotNames));
+    for (VmStorage.Snapshot record : foreign.all()) {
+      ForeignMemory.of(record, foreign, items, storage).ifPresent(memories::add);
+    }
+    notes.addAll(
+        foreign.notes(snapshotNames, memories.stream().map(ForeignMemory::record).toList()));
     requirePossible();
   }
 
@@ -219,7 +226,7 @@ public final class VmScan implements Closeable {
       Map<FileKey, String> shared,
       List<VmStorage.Drive> drives)
       throws IOException {
-    VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign);
+    VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign, instant);
     planner.keep(folder, spec.copy(), shared);
     String device = tree.drive().disk().device();
     VmStorage.Drive first =
@@ -262,7 +269,9 @@ public final class VmScan implements Closeable {
       requireFreeNames(poolDir);
     }
     FreeSpaceGuard.requireForLayer(context, folder);
-    long bytes = items.stream().mapToLong(Item::copyBytes).sum();
+    long bytes =
+        items.stream().mapToLong(Item::copyBytes).sum()
+            + memories.stream().mapToLong(ForeignMemory::bytes).sum();
     FreeSpaceGuard.in(context, folder).require("the adoption", bytes);
   }
 
@@ -282,6 +291,10 @@ public final class VmScan implements Closeable {
 
   List<Item> items() {
     return items;
+  }
+
+  List<ForeignMemory> memories() {
+    return memories;
   }
 
   boolean isRunning() {
