@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 @Doc("What a revert would lose.")
 public record RevertPreview(
-    @Doc("The disk, as POOL/NAME.") String disk,
+    @Doc("The disk, as POOL/NAME; or the VM, if the snapshot is a VM's.") String disk,
     @Doc("The snapshot to revert to.") String snapshot,
     @Doc("True if changes since `since` are discarded; ask the user before that.")
         boolean discardsChanges,

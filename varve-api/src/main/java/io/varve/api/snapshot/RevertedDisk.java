@@ -27,4 +27,7 @@ public record RevertedDisk(
                 + "happened.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Instant snapshotWritten,
-    @Doc("How long the operation took, without its jobs.") long durationMicros) {}
+    @Doc("How long the operation took, without its jobs.") long durationMicros,
+    @Doc("Present if the snapshot was a VM's: the VM, which was reverted with all its disks.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable String vm) {}

@@ -98,7 +98,7 @@ final class Remarks {
       Snapshot changed = result.snapshot();
       session.answer(
           result,
-          changed.address() + ": " + line(session, result.remark(), false, changed.clones()));
+          SnapshotGroup.label(address, changed) + ": " + line(session, result.remark(), false, changed.clones()));
     }
   }
 }

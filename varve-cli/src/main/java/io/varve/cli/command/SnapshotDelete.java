@@ -20,7 +20,8 @@ import picocli.CommandLine.Parameters;
     name = "delete",
     aliases = "rm",
     description = {
-      "Deletes snapshots, in any order.",
+      "Deletes snapshots, in any order. VM@NAME deletes a VM's snapshot from all its disks, and"
+          + " POOL/DISK@NAME from one.",
       "A delete breaks an outside overlay on the snapshot, unless Varve finds it in a"
           + " libvirt domain. Protect such a snapshot with 'varve snapshot hold'.",
     },

@@ -46,6 +46,9 @@ import picocli.CommandLine.Parameters;
       "Manages snapshots of single disks. DISK@NAME is a saved state that you can revert to",
       "or clone. It is not a backup: it is stored with the disk and is lost with it.",
       "",
+      "For revert, hold, release, rename, set, delete and undelete, VM@NAME is the VM's snapshot",
+      "with all its disks, even if a disk has the VM's name. POOL/DISK@NAME is always one disk.",
+      "",
       "A storage snapshot (an external snapshot, in libvirt's terms) is a file of its own, and",
       "the default on virtual storage (a directory that Varve manages). A compute snapshot (an",
       "internal snapshot) is inside the image, and the only kind on external storage.",
@@ -83,6 +86,12 @@ final class SnapshotGroup {
   /// The snapshot's name in an address that [#address] returned.
   static String nameOf(DiskAddress snapshot) {
     return Objects.requireNonNull(snapshot.snapshot());
+  }
+
+  /// Names a changed snapshot. The result has only the first disk of a VM's snapshot, so an address
+  /// that was given without a pool is shown that way.
+  static String label(DiskAddress given, Snapshot changed) {
+    return given.pool() == null ? given.disk() + "@" + changed.name() : changed.address();
   }
 
   static SnapshotRequest request(DiskAddress snapshot) {
@@ -309,7 +318,8 @@ final class SnapshotGroup {
             + " that",
         "undoes the revert. It says so if they cannot be kept, as on a full file system.",
         "",
-        "Stop the VM first, or use 'varve vm revert'.",
+        "VM@NAME reverts the whole VM, as 'varve vm revert' does, and POOL/DISK@NAME one disk.",
+        "Stop the VM first, or use 'varve vm revert --restart'.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -351,15 +361,20 @@ final class SnapshotGroup {
       }
       RevertedDisk reverted = session.call(SnapshotOperations.REVERT, request);
       Disk disk = reverted.disk();
+      String subject = Objects.requireNonNullElse(reverted.vm(), disk.address());
       List<String> lines = new ArrayList<>();
       if (keepAs != null) {
-        lines.add("%s@%s: saved the previous state".formatted(disk.address(), keepAs));
+        lines.add("%s@%s: saved the previous state".formatted(subject, keepAs));
       }
       lines.add(
           "%s: reverted to @%s in %s"
               .formatted(
-                  disk.address(), request.snapshot(), Elapsed.ofMicros(reverted.durationMicros())));
-      lines.addAll(NewFile.lines(disk));
+                  subject, request.snapshot(), Elapsed.ofMicros(reverted.durationMicros())));
+      if (reverted.vm() == null) {
+        lines.addAll(NewFile.lines(disk));
+      } else {
+        lines.add("  its disks and their present files: varve vm show " + ShellWord.of(subject));
+      }
       if (reverted.snapshotWritten() != null) {
         lines.add(
             "  note: @%s was %s"
@@ -373,7 +388,7 @@ final class SnapshotGroup {
                 session,
                 reverted.recoverable(),
                 "varve snapshot revert "
-                    + ShellWord.of(disk.address() + "@" + reverted.undoSnapshot())));
+                    + ShellWord.of(subject + "@" + reverted.undoSnapshot())));
       }
       session.answer(reverted, lines);
       JobText.finish(session, reverted.jobResults(), background);

@@ -30,7 +30,8 @@ final class SnapshotLabels {
       description = {
         "Protects a storage snapshot from deletion, also together with its disk. A refused",
         "delete names the holder and the reason. The hold survives a rescan of the pool. The",
-        "snapshot can still be read, cloned, renamed and reverted to.",
+        "snapshot can still be read, cloned, renamed and reverted to. VM@NAME holds it on all",
+        "its disks, and POOL/DISK@NAME on one.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -61,10 +62,11 @@ final class SnapshotLabels {
               SnapshotOperations.HOLD,
               new HoldSnapshot(
                   address.pool(), address.disk(), SnapshotGroup.nameOf(address), by, reason));
+      String held = address.pool() == null ? address.toString() : hold.snapshot();
       session.answer(
           hold,
-          "%s: held %s".formatted(hold.snapshot(), line(session, hold)),
-          "  release it with: varve snapshot release " + hold.snapshot());
+          "%s: held %s".formatted(held, line(session, hold)),
+          "  release it with: varve snapshot release " + held);
     }
   }
 
@@ -83,11 +85,9 @@ final class SnapshotLabels {
 
     @Override
     void run(Session session) {
-      Snapshot released =
-          session.call(
-              SnapshotOperations.RELEASE,
-              SnapshotGroup.request(SnapshotGroup.address(snapshot, name)));
-      session.answer(released, released.address() + ": no longer held");
+      DiskAddress address = SnapshotGroup.address(snapshot, name);
+      Snapshot released = session.call(SnapshotOperations.RELEASE, SnapshotGroup.request(address));
+      session.answer(released, SnapshotGroup.label(address, released) + ": no longer held");
     }
   }
 
@@ -97,7 +97,7 @@ final class SnapshotLabels {
       aliases = "mv",
       description = {
         "Renames a storage snapshot. Its children, clones and hold are not affected. The disk",
-        "may be in use.",
+        "may be in use. VM@NAME renames it on all its disks, and POOL/DISK@NAME on one.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve snapshot rename shop@tuesday before-upgrade")
@@ -119,7 +119,7 @@ final class SnapshotLabels {
               SnapshotOperations.RENAME,
               new RenameSnapshot(
                   address.pool(), address.disk(), SnapshotGroup.nameOf(address), newName));
-      session.answer(renamed, "%s: was @%s".formatted(renamed.address(), address.snapshot()));
+      session.answer(renamed, "%s: was @%s".formatted(SnapshotGroup.label(address, renamed), address.snapshot()));
     }
   }
 }

@@ -55,7 +55,7 @@ final class UndeleteAction extends Action {
     session.answer(
         recovered,
         "%s: recovered%s"
-            .formatted(recovered.address(), newName == null ? "" : ", was " + address));
+            .formatted(SnapshotGroup.label(address, recovered), newName == null ? "" : ", was " + address));
   }
 
   /// Prints the deleted snapshots of a disk, or of all disks.

@@ -25,7 +25,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Reverts a disk to a snapshot.
-final class DiskReverts {
+public final class DiskReverts {
   private final RevertDisk request;
   private final Varve varve;
   private final DiskAddress address;
@@ -50,13 +50,13 @@ final class DiskReverts {
     }
   }
 
-  static RevertPreview preview(RevertDisk request, OperationContext context) {
+  public static RevertPreview preview(RevertDisk request, OperationContext context) {
     DiskReverts revert = new DiskReverts(request, context);
     revert.bitmaps().report(context);
     return revert.describe();
   }
 
-  static RevertedDisk revert(RevertDisk request, OperationContext context) {
+  public static RevertedDisk revert(RevertDisk request, OperationContext context) {
     DiskReverts revert = new DiskReverts(request, context);
     BitmapWarnings bitmaps = revert.bitmaps();
     RevertedDisk reverted = revert.run();
@@ -106,6 +106,7 @@ final class DiskReverts {
         recoverable,
         undo.snapshot(),
         written,
-        micros);
+        micros,
+        null);
   }
 }

@@ -4,7 +4,7 @@ package io.varve.ops.snapshot;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.ops.Handlers;
 
-/// Registers the handlers of [SnapshotOperations].
+/// Registers the handlers of [SnapshotOperations], except the revert, which may be a VM's.
 public final class SnapshotHandlers {
   private SnapshotHandlers() {}
 
@@ -22,8 +22,6 @@ public final class SnapshotHandlers {
     handlers.add(SnapshotOperations.FIND, SnapshotSearch::find);
     handlers.add(SnapshotOperations.FIND_IN_POOL, SnapshotSearch::find);
     handlers.add(SnapshotOperations.SELECT, SnapshotSearch::select);
-    handlers.add(SnapshotOperations.REVERT, DiskReverts::revert);
-    handlers.add(SnapshotOperations.PREVIEW_REVERT, DiskReverts::preview);
     handlers.add(SnapshotOperations.DELETE, SnapshotDeletes::delete);
     handlers.add(SnapshotOperations.PREVIEW_DELETE, SnapshotDeletes::preview);
     handlers.add(SnapshotOperations.DELETE_SELECTION, SnapshotDeletes::deleteSelection);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.ApiException;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
@@ -117,6 +118,8 @@ public final class VmHandlers {
     handlers.add(VmOperations.DEFINE, VmHandlers::define);
     handlers.add(VmOperations.REVERT, VmHandlers::revert);
     handlers.add(VmOperations.PREVIEW_REVERT, VmHandlers::previewRevert);
+    handlers.add(SnapshotOperations.REVERT, SnapshotReverts::revert);
+    handlers.add(SnapshotOperations.PREVIEW_REVERT, SnapshotReverts::preview);
     handlers.add(VmOperations.CLONE, VmCloning::create);
     handlers.add(VmOperations.CLONE_SNAPSHOT, VmCloning::create);
     handlers.add(VmOperations.FLATTEN, VmFlattenings::run);
@@ -232,7 +235,7 @@ public final class VmHandlers {
     return VmSnapshotResults.of(taken, spec, remark, adoptions.of(vm), context);
   }
 
-  private static VmRevertPreview previewRevert(RevertVm request, OperationContext context)
+  static VmRevertPreview previewRevert(RevertVm request, OperationContext context)
       throws IOException {
     if (request.toOriginal()) {
       return new OriginalRevert(request, context).preview();
@@ -247,7 +250,7 @@ public final class VmHandlers {
     return preview;
   }
 
-  private static RevertedVm revert(RevertVm request, OperationContext context) throws IOException {
+  static RevertedVm revert(RevertVm request, OperationContext context) throws IOException {
     if (request.toOriginal()) {
       return new OriginalRevert(request, context).run();
     }

@@ -300,7 +300,7 @@ class CliTourIT {
     assertThat(varve.ok("snapshot", "show", "d@one").out()).contains("by ann").contains("audit");
     varve.refused(1, "snapshot", "delete", "d@one", "--yes");
     assertThat(varve.ok("snapshot", "rename", "d@one", "first").out())
-        .contains("main/d@first: was @one");
+        .contains("d@first: was @one");
     JsonNode first = varve.ok("snapshot", "show", "d@first", "--json").json();
     assertThat(first.get("hold").get("holder").asString()).isEqualTo("ann");
     varve.ok("snapshot", "release", "d@first");

@@ -129,7 +129,7 @@ class TreeVerbsIT {
     varve.ok("pool", "forget", "main", "--with-disks", "--yes");
     varve.ok("pool", "rescan", folder.resolve("main").toString());
     assertThat(varve.ok("snapshot", "undelete", "d@one", "--as", "two").out())
-        .isEqualTo("main/d@two: recovered, was d@one\n");
+        .isEqualTo("d@two: recovered, was d@one\n");
     assertThat(begin("d") + begin("d@two")).isEqualTo("BBAA");
     varve.refused(1, "snapshot", "undelete", "d@one");
     askQemu("d", 'B');

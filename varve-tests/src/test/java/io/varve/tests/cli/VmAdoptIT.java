@@ -283,6 +283,7 @@ class VmAdoptIT {
     bed.virsh("suspend", vm);
     monitor(vm, "o /b 0x70 0x7e");
     monitor(vm, "o /b 0x71 0x5a");
+    bed.virsh("resume", vm);
     for (String name : List.of("lost", "warm")) {
       if (external) {
         bed.virsh("snapshot-create-as", vm, name, "--memspec", bed.folder + "/" + name);
