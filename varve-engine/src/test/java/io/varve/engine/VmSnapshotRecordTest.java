@@ -112,6 +112,8 @@ class VmSnapshotRecordTest {
     assertThatExceptionOfType(NotFoundException.class).isThrownBy(() -> revert("same"));
     assertThatExceptionOfType(NotFoundException.class)
         .isThrownBy(() -> bed.varve.vms().delete("web", "same", null));
+    assertThatExceptionOfType(NotFoundException.class)
+        .isThrownBy(() -> bed.varve.vms().clone("web", "same", List.of("copy"), false));
     assertThat(on("data")).containsExactly("same");
   }
 

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 public record HoldSnapshot(
     @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
         @Nullable String pool,
-    @Doc("The name of the disk. Without `pool`, a VM's name means all disks of its snapshot.") String disk,
+    @Doc("The name of the disk. Without `pool`, a VM's name means all disks of its snapshot.")
+        String disk,
     @Doc("The name of the snapshot.") String snapshot,
     @Doc("The name of the holder; by default, the caller's name.") @Nullable String by,
     @Doc("A one-line reason.") @Nullable String reason) {}

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 public record RevertDisk(
     @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
         @Nullable String pool,
-    @Doc("The name of the disk. Without `pool`, a VM's name means all disks of its snapshot.") String disk,
+    @Doc("The name of the disk. Without `pool`, a VM's name means all disks of its snapshot.")
+        String disk,
     @Doc("The name of the snapshot.") String snapshot,
     @Doc("Keep the current state permanently, as a snapshot with this name.")
         @Nullable String keepAs,

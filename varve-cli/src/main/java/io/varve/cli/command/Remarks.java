@@ -98,7 +98,9 @@ final class Remarks {
       Snapshot changed = result.snapshot();
       session.answer(
           result,
-          SnapshotGroup.label(address, changed) + ": " + line(session, result.remark(), false, changed.clones()));
+          SnapshotGroup.label(address, changed)
+              + ": "
+              + line(session, result.remark(), false, changed.clones()));
     }
   }
 }

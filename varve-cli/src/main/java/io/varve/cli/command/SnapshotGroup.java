@@ -319,7 +319,7 @@ final class SnapshotGroup {
         "undoes the revert. It says so if they cannot be kept, as on a full file system.",
         "",
         "VM@NAME reverts the whole VM, as 'varve vm revert' does, and POOL/DISK@NAME one disk.",
-        "Stop the VM first, or use 'varve vm revert --restart'.",
+        "Stop the VM first, or use 'varve vm revert VM@NAME --restart'.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -368,8 +368,7 @@ final class SnapshotGroup {
       }
       lines.add(
           "%s: reverted to @%s in %s"
-              .formatted(
-                  subject, request.snapshot(), Elapsed.ofMicros(reverted.durationMicros())));
+              .formatted(subject, request.snapshot(), Elapsed.ofMicros(reverted.durationMicros())));
       if (reverted.vm() == null) {
         lines.addAll(NewFile.lines(disk));
       } else {
@@ -387,8 +386,7 @@ final class SnapshotGroup {
             RevertText.undo(
                 session,
                 reverted.recoverable(),
-                "varve snapshot revert "
-                    + ShellWord.of(subject + "@" + reverted.undoSnapshot())));
+                "varve snapshot revert " + ShellWord.of(subject + "@" + reverted.undoSnapshot())));
       }
       session.answer(reverted, lines);
       JobText.finish(session, reverted.jobResults(), background);

@@ -119,7 +119,9 @@ final class SnapshotLabels {
               SnapshotOperations.RENAME,
               new RenameSnapshot(
                   address.pool(), address.disk(), SnapshotGroup.nameOf(address), newName));
-      session.answer(renamed, "%s: was @%s".formatted(SnapshotGroup.label(address, renamed), address.snapshot()));
+      session.answer(
+          renamed,
+          "%s: was @%s".formatted(SnapshotGroup.label(address, renamed), address.snapshot()));
     }
   }
 }

@@ -55,7 +55,9 @@ final class UndeleteAction extends Action {
     session.answer(
         recovered,
         "%s: recovered%s"
-            .formatted(SnapshotGroup.label(address, recovered), newName == null ? "" : ", was " + address));
+            .formatted(
+                SnapshotGroup.label(address, recovered),
+                newName == null ? "" : ", was " + address));
   }
 
   /// Prints the deleted snapshots of a disk, or of all disks.

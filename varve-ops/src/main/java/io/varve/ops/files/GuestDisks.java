@@ -138,14 +138,35 @@ final class GuestDisks implements Closeable {
     }
     Opener opener = disk -> SnapshotWindow.open(varve, DiskAddress.parse(disk).at(snapshot));
     add(first, opener);
-    List<List<String>> owners =
+    List<VmDirectory.Listing> owners =
         vms.stream()
-            .map(VmDirectory.Listing::disks)
-            .filter(all -> all.contains(disks.getFirst().address))
+            .filter(vm -> vm.disks().contains(disks.getFirst().address))
+            .filter(vm -> !wholeVm || vm.name().equals(address.disk()))
             .toList();
-    addOthers(
-        !wholeVm && owners.size() == 1 ? owners.getFirst() : wholeVm ? ofNamesake : List.of(),
-        opener);
+    if (owners.size() == 1) {
+      DiskAddress ofVm = Addresses.of(null, owners.getFirst().name(), snapshot);
+      addOthers(
+          owners.getFirst().disks(),
+          disk -> {
+            requireTogether(ofVm, disk);
+            return opener.open(disk);
+          });
+    }
+  }
+
+  /// Refuses unless the VM's snapshot has both this disk and the first one.
+  private void requireTogether(DiskAddress ofVm, String disk) {
+    if (!context.internals().snapshotEdits().members(ofVm).stream()
+        .filter(member -> Objects.equals(member.snapshot(), ofVm.snapshot()))
+        .map(member -> member.diskOnly().toString())
+        .toList()
+        .containsAll(List.of(disks.getFirst().address, disk))) {
+      throw new NotFoundException(
+          ProblemCode.SNAPSHOT_NOT_FOUND,
+          "it has no snapshot '%s' that was taken with that of %s"
+              .formatted(ofVm.snapshot(), disks.getFirst().address),
+          "List the VM's snapshots: varve vm show " + ofVm.disk());
+    }
   }
 
   private Stream<String> having(List<String> addresses, String snapshot) {

@@ -10,11 +10,13 @@ import io.varve.ops.disk.DiskResults;
 import io.varve.ops.machine.VmResults;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// A snapshot that a pattern matches.
 ///
-/// @param vm the VM of its disk, if that has several disks and all of them have the snapshot
+/// @param vm the VM of its disk, if that has several disks and the snapshot is part of one of its
+///   own
 record FoundSnapshot(SnapshotView view, @Nullable String vm, Remark remark, boolean held) {
   /// `POOL/DISK@NAME`.
   String address() {
@@ -49,7 +51,7 @@ record FoundSnapshot(SnapshotView view, @Nullable String vm, Remark remark, bool
           found.add(
               new FoundSnapshot(
                   view,
-                  vmWith(own, view.name()),
+                  vmWith(own, view.id()),
                   labels.remark(view.id()),
                   labels.hold(view.disk() + "@" + view.name()) != null));
         }
@@ -58,10 +60,11 @@ record FoundSnapshot(SnapshotView view, @Nullable String vm, Remark remark, bool
     return found;
   }
 
-  private static @Nullable String vmWith(List<VmView> vms, String snapshot) {
+  private static @Nullable String vmWith(List<VmView> vms, UUID snapshot) {
     return vms.stream()
         .filter(vm -> VmResults.disksInPools(vm).size() > 1)
-        .filter(vm -> vm.snapshots().stream().anyMatch(state -> state.name().equals(snapshot)))
+        .filter(
+            vm -> vm.snapshots().stream().anyMatch(state -> state.ids().containsValue(snapshot)))
         .map(VmView::name)
         .findFirst()
         .orElse(null);

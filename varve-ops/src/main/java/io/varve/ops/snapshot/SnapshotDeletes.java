@@ -24,13 +24,13 @@ import io.varve.ops.disk.Deletions;
 import io.varve.ops.machine.VmResults;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 
 /// Deletes and recovers snapshots, and previews deletes.
@@ -70,20 +70,26 @@ final class SnapshotDeletes {
   /// inside an image, and is counted there.
   private static long savedMemory(Varve varve, List<DiskAddress> selection) {
     List<String> external = VmResults.externalPools(Internals.of(varve).poolsWithoutSpace());
-    Map<String, Set<String>> namesByVm = new HashMap<>();
+    Set<String> vms = new HashSet<>();
+    Set<UUID> ids = new HashSet<>();
     selection.stream()
         .filter(each -> !external.contains(each.pool()))
-        .collect(Collectors.groupingBy(DiskAddress::diskOnly))
-        .forEach((disk, snapshots) -> {
-          for (String vm : Internals.of(varve).vmDirectory().vmsOf(varve.disks().show(disk).id())) {
-            snapshots.forEach(
-                each -> namesByVm.computeIfAbsent(vm, _ -> new HashSet<>()).add(name(each)));
+        .collect(
+            Collectors.groupingBy(
+                DiskAddress::diskOnly,
+                Collectors.mapping(SnapshotDeletes::name, Collectors.toSet())))
+        .forEach((disk, names) -> {
+          List<String> own = Internals.of(varve).vmDirectory().vmsOf(varve.disks().show(disk).id());
+          vms.addAll(own);
+          if (!own.isEmpty()) {
+            varve.snapshots().list(disk).stream()
+                .filter(each -> names.contains(each.name()))
+                .forEach(each -> ids.add(each.id()));
           }
         });
-    return namesByVm.entrySet().stream()
-        .flatMap(vm ->
-            Internals.of(varve).rollbacks().inspect(vm.getKey()).snapshots().stream()
-                .filter(each -> vm.getValue().contains(each.name())))
+    return vms.stream()
+        .flatMap(vm -> Internals.of(varve).rollbacks().inspect(vm).snapshots().stream())
+        .filter(each -> each.ids().values().stream().anyMatch(ids::contains))
         .mapToLong(VmSnapshotView::memoryBytes)
         .sum();
   }

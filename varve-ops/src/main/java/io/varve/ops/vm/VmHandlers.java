@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.ApiException;
 import io.varve.api.snapshot.RequestedKind;
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.DefineVm;
 import io.varve.api.vm.DefinedVm;

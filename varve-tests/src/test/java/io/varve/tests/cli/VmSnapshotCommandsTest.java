@@ -68,7 +68,8 @@ class VmSnapshotCommandsTest {
     varve.refused(1, "snapshot", "delete", "web@one", "--yes");
     ok("snapshot delete main/web@one --yes");
 
-    assertThat(found()).containsExactly("main/data@one");
+    varve.refused(1, "snapshot", "show", "main/web@one");
+    assertThat(ok("snapshot show main/data@one")).contains("held");
   }
 
   @Test
@@ -86,7 +87,9 @@ class VmSnapshotCommandsTest {
 
     String reverted = ok("snapshot revert web@one --yes");
     assertThat(size("data")).isEqualTo(1 << 20);
-    ok(reverted.substring(reverted.indexOf("snapshot revert")).lines().findFirst().orElseThrow() + " --yes");
+    ok(
+        reverted.substring(reverted.indexOf("snapshot revert")).lines().findFirst().orElseThrow()
+            + " --yes");
     assertThat(size("data")).isEqualTo(2 << 20);
     ok("snapshot revert main/web@one --yes");
     assertThat(size("data")).isEqualTo(2 << 20);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
-import io.varve.engine.model.VmView;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Disks;
 import io.varve.engine.Vms;
@@ -19,6 +18,7 @@ import io.varve.engine.internal.vm.mirror.MirrorRelease;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;

@@ -82,7 +82,7 @@ record HistoriesImpl(Context context, ReplicationDependencies replication, Engin
       List<ResolvedDisk> disks = disks(vm);
       return vm.snapshots().stream()
           .filter(each -> isComplete(vm, each))
-          .map(each -> new State(each.name(), each.created(), ids(disks, each.name()), null))
+          .map(each -> new State(each.name(), each.created(), ids(disks, each), null))
           .toList();
     });
   }
@@ -132,15 +132,15 @@ record HistoriesImpl(Context context, ReplicationDependencies replication, Engin
     return reverts;
   }
 
-  private List<UUID> ids(List<ResolvedDisk> disks, String name) {
+  private List<UUID> ids(List<ResolvedDisk> disks, VmSnapshotView view) {
     List<UUID> ids = new ArrayList<>();
     for (ResolvedDisk disk : disks) {
-      if (disk.poolDir().virtual()) {
-        snapshot(disk, name).ifPresent(row -> ids.addAll(List.of(origin(disk, row), row.id())));
-      } else {
-        services.snapshots().list(DiskAddress.parseDisk(disk.address())).stream()
-            .filter(each -> each.name().equals(name))
-            .forEach(each -> ids.add(each.id()));
+      UUID member = view.ids().get(disk.address());
+      if (member != null && disk.poolDir().virtual()) {
+        snapshot(disk, view.name())
+            .ifPresent(row -> ids.addAll(List.of(origin(disk, row), row.id())));
+      } else if (member != null) {
+        ids.add(member);
       }
     }
     return ids;

@@ -169,11 +169,7 @@ record CloneOriginals(
   private Layout inSnapshot(RegisteredVm entry, Layout now, String snapshot) throws IOException {
     SavedVmState state = findState(entry.name(), now.all(), snapshot);
     if (state == null) {
-      for (ResolvedDisk disk : now.cloned.values()) {
-        if (!states.has(disk, snapshot)) {
-          throw lacks(entry.name(), disk, snapshot);
-        }
-      }
+      states.coverage(entry.name(), List.copyOf(now.cloned.values()), snapshot);
       return now;
     }
 
@@ -198,9 +194,6 @@ record CloneOriginals(
       }
       if (then.cloned.containsKey(device)) {
         then.left.add(disk.address());
-      } else if (definition == null && states.has(disk, snapshot)) {
-        // The record is that of some disks, and this one has a separate snapshot of the same name.
-        then.cloned.put(device, disk);
       } else {
         then.left.add(device);
       }
@@ -252,9 +245,9 @@ record CloneOriginals(
     }
     if (device.equals(current) && now.shared.containsKey(device) && !writable.contains(device)) {
       then.shared.put(device, disk);
-    } else if (name != null || states.has(disk, snapshot)) {
+    } else if (name != null) {
       then.cloned.put(then.cloned.containsKey(device) ? disk.address() : device, disk);
-      then.snapshotNames.put(disk.disk().id(), Objects.requireNonNullElse(name, snapshot));
+      then.snapshotNames.put(disk.disk().id(), name);
     } else {
       throw lacks(vm, disk, snapshot);
     }

@@ -86,7 +86,8 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
           for (ForeignMemory memory : scan.memories()) {
             Path top = scan.items().getFirst().tree().top().file();
             first.step(
-                "memory", () -> ForeignSnapshots.saveMemory(context, poolDir, session, memory, top));
+                "memory",
+                () -> ForeignSnapshots.saveMemory(context, poolDir, session, memory, top));
           }
           first.step(null, () -> Directories.flush(poolDir.folder()));
           for (VmScan.Item item : scan.items()) {

@@ -27,8 +27,8 @@ record ForeignMemory(
     Map<VmDiskPlan, VmDiskPlan.Frozen> layers,
     long bytes,
     StateFolder.Content content) {
-  /// Empty unless the memory exists, and all disks that the guest could write to are adopted as they
-  /// were then. A guest that resumed on other contents would corrupt its file systems.
+  /// Empty unless the memory exists, and all disks that the guest could write to are adopted as
+  /// they were then. A guest that resumed on other contents would corrupt its file systems.
   static Optional<ForeignMemory> of(
       VmStorage.Snapshot record,
       ForeignSnapshots foreign,

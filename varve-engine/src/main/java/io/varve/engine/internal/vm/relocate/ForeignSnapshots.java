@@ -3,25 +3,25 @@ package io.varve.engine.internal.vm.relocate;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.access.machine.VmCatalog;
+import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.disk.integrity.OutsideChanges;
+import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.PoolDirectory;
-import io.varve.engine.internal.disk.integrity.OutsideChanges;
-import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.state.SavedVmState;
-import io.varve.engine.internal.access.machine.VmCatalog;
-import java.nio.file.Path;
-import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.access.machine.VmSession;
-import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.state.StateFolder;
 import io.varve.engine.internal.store.state.StateRecord;
+import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.VmStorage;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -156,7 +156,8 @@ public final class ForeignSnapshots {
     Consistency level = record.off() ? Consistency.OFF : Consistency.CRASH;
     long taken = record.taken().toEpochMilli();
     StateRecord state =
-        new StateRecord(id, vm, nameOf(record), taken, level, level, null, members, List.of(), vmId);
+        new StateRecord(
+            id, vm, nameOf(record), taken, level, level, null, members, List.of(), vmId);
     folder.discard(id);
     folder.begin(
         state, record.definition(), first.poolDir().file(Layers.active(context, first.disk())));

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.internal.vm.core.VmsImpl;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Relocations;
-import io.varve.engine.Vms;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
@@ -18,6 +16,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.core.VmsImpl;
 import io.varve.engine.internal.vm.mirror.MirrorDisks;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.internal.vm.core.VmsImpl;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
-import io.varve.engine.Vms;
 import io.varve.engine.internal.access.guard.StartRecords;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.RegisteredVm;
@@ -28,6 +26,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.core.VmsImpl;
 import io.varve.engine.internal.vm.mirror.MirrorAdoption;
 import io.varve.engine.internal.vm.mirror.MirrorDisks;
 import io.varve.engine.model.Consistency;
