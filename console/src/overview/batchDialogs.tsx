@@ -16,6 +16,7 @@ import { inheritedSchedules, requireProtection } from "../protection/current";
 import { copiesQuery, useProtectionDestinations, verificationsQuery } from "../protection/queries";
 import { ProtectionPlan, protectionNotice } from "../protection/report";
 import { usePoolChoice } from "../settings/PoolChoice";
+import { useQuiescing } from "../subject/quiescing";
 import { useNameFromTime } from "../subject/TakeDialog";
 import { ActionDialog } from "../ui/ActionDialog";
 import { usePlan } from "../ui/plan";
@@ -59,8 +60,8 @@ function Scope({ rows, task }: Props & { task: Task }) {
 export function SnapshotManyDialog({ rows }: Props) {
   const [name, nameInput] = useText(useNameFromTime("manual"));
   const [expires, expiresInput] = useText();
-  const [wantsQuiesce, quiesceInput] = useFlag();
-  const quiesces = (row: Row) => wantsQuiesce && row.status === "running";
+  const [quiesce, quiesceFlag, quiesceInput] = useQuiescing();
+  const runs = (row: Row) => row.status === "running";
   const body = { name, expires: typedTime(expires) };
   const task: Task = (row) =>
     row.disks.length === 0 && !row.problem
@@ -71,7 +72,7 @@ export function SnapshotManyDialog({ rows }: Props) {
               ? await result(
                   longApi.POST("/vms/{vm}/snapshots", {
                     params: { path: { vm: rowTarget(row) } },
-                    body: { ...body, quiesce: quiesces(row) },
+                    body: { ...body, quiesce: runs(row) ? quiesce : undefined },
                   }),
                 )
               : await result(
@@ -96,7 +97,7 @@ export function SnapshotManyDialog({ rows }: Props) {
           row.kind === "vm" ? "vm snapshot" : "snapshot create",
           `${row.name}@${name}`,
           option("--expires", typedTime(expires)),
-          quiesces(row) && "--quiesce",
+          runs(row) && quiesceFlag,
         ),
       )}
       ready={chosen.length > 0}
@@ -118,12 +119,7 @@ export function SnapshotManyDialog({ rows }: Props) {
         description="A duration or a date: 72h, 30d, 2027-06-30."
         {...expiresInput}
       />
-      <Checkbox
-        label="Freeze the file systems of running guests"
-        name="quiesce"
-        description="Needs the QEMU guest agent."
-        {...quiesceInput}
-      />
+      {quiesceInput}
     </ActionDialog>
   );
 }

@@ -13,6 +13,7 @@ import { ActionButton } from "../ui/ActionButton";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
 import { Note } from "../ui/states";
+import { useQuiescing } from "./quiescing";
 import { forbidden, isRunning, type Subject, subjectName, usePool } from "./subject";
 
 /** A snapshot name from the local time at which the dialog opened: `manual-20260131-142500`. */
@@ -39,7 +40,6 @@ function TakeDialog({ subject }: { subject: Subject }) {
   const [name, nameInput] = useText(useNameFromTime("manual"));
   const [description, descriptionInput] = useText();
   const [expires, expiresInput] = useText();
-  const [quiesce, quiesceInput] = useFlag();
   const [memory, memoryInput] = useFlag();
   const [chosen, setCompute] = useState(false);
   const pool = usePool(subject);
@@ -50,6 +50,12 @@ function TakeDialog({ subject }: { subject: Subject }) {
   const compute = chosen || (!vm && Boolean(noStorage) && pool?.kind === "virtual");
   const needsMemory =
     Boolean(noStorage && !stopped && vm?.address.startsWith("libvirt:")) && !vm?.mirrored;
+  const [quiesce, quiesceFlag, quiesceInput] = useQuiescing(Boolean(stopped) || memory);
+  const [leaveOut, leaveOutInput] = useFlag();
+  const outside = (vm && !vm.mirrored && !vm.direct ? vm.excluded : []).flatMap((each) =>
+    each.writable && each.device ? [each.device] : [],
+  );
+  const exclude = leaveOut ? outside : [];
 
   async function run() {
     const body = { name, description: description || undefined, expires: typedTime(expires) };
@@ -57,7 +63,7 @@ function TakeDialog({ subject }: { subject: Subject }) {
       ? await result(
           longApi.POST("/vms/{vm}/snapshots", {
             params: { path: { vm: vm.name } },
-            body: { ...body, quiesce, memory },
+            body: { ...body, quiesce, memory, exclude },
           }),
         )
       : await result(
@@ -79,7 +85,8 @@ function TakeDialog({ subject }: { subject: Subject }) {
     option("-m", description),
     option("--expires", typedTime(expires)),
     option("--kind", compute && "compute"),
-    quiesce && "--quiesce",
+    quiesceFlag,
+    ...exclude.map((device) => option("--exclude", device)),
     memory && "--memory",
   );
   return (
@@ -112,13 +119,7 @@ function TakeDialog({ subject }: { subject: Subject }) {
       )}
       {vm ? (
         <>
-          <Checkbox
-            label="Freeze the guest's file systems"
-            description={stopped ?? "Needs the QEMU guest agent."}
-            disabled={Boolean(stopped) || memory || needsMemory}
-            name="quiesce"
-            {...quiesceInput}
-          />
+          {quiesceInput}
           <Checkbox
             label="Save the memory too"
             description={
@@ -129,10 +130,18 @@ function TakeDialog({ subject }: { subject: Subject }) {
                     ? "libvirt needs it for a compute snapshot. The guest pauses while it is saved."
                     : "A revert can then resume the guest from it."))
             }
-            disabled={Boolean(stopped || subject.vm?.mirrored) || quiesce}
+            disabled={Boolean(stopped || subject.vm?.mirrored) || quiesce === true}
             name="memory"
             {...memoryInput}
           />
+          {outside.length > 0 && (
+            <Checkbox
+              label={`Leave out ${outside.join(", ")}`}
+              description="A disk in no pool must be excluded, or moved into a pool first."
+              name="exclude"
+              {...leaveOutInput}
+            />
+          )}
           {noStorage && (
             <Note title="This will be a compute snapshot, inside the image">
               {message(noStorage)}

@@ -12,6 +12,7 @@ import { useFlag, useText } from "../ui/state";
 import { Note, Warnings } from "../ui/states";
 import { useGrace } from "./DeleteDialog";
 import { DeletePreview } from "./DeletePreview";
+import { useQuiescing } from "./quiescing";
 import { useNameFromTime } from "./TakeDialog";
 
 /** `targets` has the VMs as NAME#ID. */
@@ -23,7 +24,7 @@ const SNAPSHOT = "/vm-group/snapshots/{snapshot}";
 
 export function SnapshotGroupDialog({ vms, targets }: Group) {
   const [name, nameInput] = useText(useNameFromTime("manual"));
-  const [quiesce, quiesceInput] = useFlag();
+  const [quiesce, quiesceFlag, quiesceInput] = useQuiescing();
   async function run() {
     const { warnings } = await result(
       longApi.POST("/vm-group/snapshots", { body: { vms: targets, name, quiesce } }),
@@ -34,7 +35,7 @@ export function SnapshotGroupDialog({ vms, targets }: Group) {
     <ActionDialog
       title="Take a group snapshot"
       submitLabel="Take snapshot"
-      command={command("vm snapshot", `${vms}@${name}`, quiesce && "--quiesce")}
+      command={command("vm snapshot", `${vms}@${name}`, quiesceFlag)}
       run={run}
     >
       <div>
@@ -42,7 +43,7 @@ export function SnapshotGroupDialog({ vms, targets }: Group) {
         guests are paused briefly.
       </div>
       <TextInput label="Name" name="name" required data-autofocus {...nameInput} />
-      <Checkbox {...QUIESCE} label="Freeze the file systems of running guests" {...quiesceInput} />
+      {quiesceInput}
     </ActionDialog>
   );
 }

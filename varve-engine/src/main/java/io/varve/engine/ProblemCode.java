@@ -85,6 +85,8 @@ public enum ProblemCode {
   VM_REFUSED,
   /// The VM is running, and the operation requires it to be off or restarted.
   VM_RUNS,
+  /// A snapshot would lack a writable disk of the VM, which is in no pool and is not excluded.
+  DISK_UNCOVERED,
   /// No `varve serve` runs with this home.
   NO_SERVER,
   /// A shared file system revoked this process's lock. The operation stopped without cleanup, and

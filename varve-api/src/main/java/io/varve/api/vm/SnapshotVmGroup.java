@@ -10,8 +10,11 @@ import org.jspecify.annotations.Nullable;
 public record SnapshotVmGroup(
     @Doc("The VMs, which must be on one host.") List<String> vms,
     @Doc("The snapshot's name on each disk.") String name,
-    @Doc("Freeze the file systems of all running guests first.") boolean quiesce,
-    @Doc("How long the guests may take to freeze; requires `quiesce`.")
+    @Doc(
+            "Freeze the file systems of all running guests first, or fail. If it is absent, each"
+                + " guest is treated as for one VM.")
+        @Nullable Boolean quiesce,
+    @Doc("How long the guests may take to freeze; 30 s if `quiesce` is absent.")
         @Nullable String freezeTimeout,
     @Doc("When upkeep deletes it, such as `72h` or `2026-12-31`.") @Nullable String expires,
     @Doc("A one-line description.") @Nullable String description,
@@ -20,4 +23,6 @@ public record SnapshotVmGroup(
         @Doc(
             "First move the disks of a libvirt domain into a pool, which is created if their file"
                 + " system has none.")
-        boolean adopt) {}
+        boolean adopt,
+    @Doc("Leave out the disks on these devices, in each VM that has them.")
+        @Nullable List<String> exclude) {}

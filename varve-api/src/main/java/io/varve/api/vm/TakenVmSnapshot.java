@@ -15,7 +15,8 @@ public record TakenVmSnapshot(
     @Doc("The actual consistency.") Consistency reached,
     @Doc("How long the guest was paused; 0 if that is unknown.") long pauseMicros,
     @Doc("The snapshot of each disk.") List<TakenSnapshot> snapshots,
-    @Doc("Devices that have no snapshot because they are in no pool.") List<String> notInPool,
+    @Doc("Devices that have no snapshot because they are in no pool, or excluded.")
+        List<String> notInPool,
     @Doc("Those devices with their sources.") List<ExcludedDisk> excluded,
     @Doc("Steps that failed without harm to the snapshot.") List<String> troubles,
     @Doc("True if it is a snapshot of mirrors, whose files no VM may use; otherwise absent.")

@@ -23,6 +23,8 @@ import picocli.CommandLine.Spec;
 
 /// `--adopt`, and the offer that replaces it in a terminal.
 final class AdoptOption {
+  private static final String UNCOVERED = "disk-uncovered";
+
   @Option(
       names = "--adopt",
       description =
@@ -41,10 +43,17 @@ final class AdoptOption {
   /// @return empty if the user declines
   <R> Optional<R> call(Session session, List<String> vms, Function<Boolean, R> request)
       throws IOException {
+    return call(session, vms, List.of(), request);
+  }
+
+  /// @param exclude the devices that the request leaves out
+  <R> Optional<R> call(
+      Session session, List<String> vms, List<String> exclude, Function<Boolean, R> request)
+      throws IOException {
     try {
       return Optional.of(request.apply(given));
     } catch (ApiException refusal) {
-      List<DomainAdoption> plans = given ? List.of() : preview(session, vms, refusal);
+      List<DomainAdoption> plans = given ? List.of() : preview(session, vms, exclude, refusal);
       if (plans.isEmpty()) {
         throw refusal;
       }
@@ -62,18 +71,32 @@ final class AdoptOption {
 
   /// Throws the refusal of the adoption, which would otherwise follow as a second one.
   private static List<DomainAdoption> preview(
-      Session session, List<String> vms, ApiException refusal) {
+      Session session, List<String> vms, List<String> exclude, ApiException refusal) {
     try {
       if (!refusal.is("vm-not-found")
+          && !refusal.is(UNCOVERED)
           && !(refusal.is("not-allowed-here")
               && vms.stream().anyMatch(vm -> hasNoDiskInPool(session, vm)))) {
         return List.of();
       }
-      return session.call(VmOperations.PREVIEW_ADOPTIONS, new PreviewAdoptions(vms));
+      return session.call(
+          VmOperations.PREVIEW_ADOPTIONS,
+          new PreviewAdoptions(vms, exclude.isEmpty() ? null : exclude));
     } catch (ApiException e) {
       // The caller may not adopt, there is no such domain, or a 0.3.0 server lacks the operation.
       if (Set.of(403, 404, 405).contains(e.problem().status()) && !e.is("file-not-found")) {
         return List.of();
+      }
+      if (refusal.is(UNCOVERED)) {
+        // Its fix, an exclusion, works without an adoption.
+        throw new ApiException(
+            refusal
+                .problem()
+                .withDetail(
+                    refusal.problem().detail()
+                        + ". An adoption is refused too: "
+                        + e.problem().detail()),
+            e);
       }
       throw e;
     }
@@ -95,7 +118,8 @@ final class AdoptOption {
             problem.status(),
             problem.code(),
             problem.detail(),
-            "To move its disks into a pool first: varve "
+            (refusal.is(UNCOVERED) ? "To leave a disk out, add --exclude DEVICE. " : "")
+                + "To move its disks into a pool first: varve "
                 + words.stream().map(ShellWord::of).collect(Collectors.joining(" ")),
             problem.exitCode()),
         refusal);

@@ -11,8 +11,8 @@ final class FreezeTimeout {
       paramLabel = "TIME",
       converter = SpanConverter.class,
       description =
-          "how long --quiesce waits for the guest to freeze (default: 60s; with libvirt, its agent"
-              + " timeout)")
+          "how long the guest may take to freeze (default with --quiesce: 60s; with libvirt, its"
+              + " agent timeout)")
   @Nullable String given;
 
   /// The option as a request field.

@@ -64,14 +64,15 @@ final class VmSnapshots {
       aliases = "snap",
       description = {
         "Takes an atomic snapshot of all disks of a VM.",
-        "It includes the UEFI variables, the TPM state and the VM's definition. By"
-            + " default it is crash-consistent: it contains what the guest had flushed.",
+        "It includes the UEFI variables, the TPM state and the VM's definition. A"
+            + " guest with an agent is quiesced, and any other is crash-consistent.",
       },
       footer = {
         "  varve vm snapshot shop",
         "  varve vm snapshot shop@before-upgrade",
         "  varve vm snapshot shop@first --adopt",
         "  varve vm snapshot shop@nightly --quiesce",
+        "  varve vm snapshot shop@system --exclude vdb",
         "  varve vm snapshot shop@lunch --memory",
         "  varve vm snapshot app,db@release-7",
       })
@@ -82,15 +83,18 @@ final class VmSnapshots {
       title = "Consistency",
       options = {"--freeze-timeout"},
       text =
-          "With --memory, the guest can be resumed later (see 'varve vm resume'). The"
+          "By default, a guest with a connected agent is frozen unless it is Windows. If that"
+              + " fails or takes over 30s, the snapshot is crash-consistent, with a warning."
+              + " With --memory, the guest can be resumed later (see 'varve vm resume'). The"
               + " memory takes space in the pool, and the guest is paused for less than a second.")
   @OptionGroup(
       title = "What is included",
-      options = {"--force"},
+      options = {"--exclude", "--force"},
       text =
-          "Each disk has the snapshot as DISK@NAME. Disks outside pools are left out and"
-              + " listed in the output. If the VM is a libvirt domain whose disks are in no pool,"
-              + " Varve offers to adopt it, and shows what moves and how to undo that.")
+          "Each disk has the snapshot as DISK@NAME. It covers every writable disk, or"
+              + " fails. If a disk of a libvirt domain is in no pool, Varve offers to adopt it."
+              + " Disks that 'varve vm protect --exclude' has excluded, or that are marked"
+              + " snapshot='no', are left out and listed.")
   @OptionGroup(
       title = "The kind of snapshot",
       options = {"--kind"},
@@ -102,7 +106,7 @@ final class VmSnapshots {
       title = "Several VMs",
       text =
           "A list such as app,db takes all these VMs at one instant, or none. Their guests"
-              + " are paused together, and with --quiesce all are frozen first. They must be on"
+              + " are paused together, after their file systems are frozen. They must be on"
               + " one host, with their disks in pools that take storage snapshots.")
   static final class Take extends Action {
     private static final DateTimeFormatter DEFAULT_NAME =
@@ -119,8 +123,16 @@ final class VmSnapshots {
 
     @Option(
         names = "--quiesce",
-        description = "flush and freeze the file systems through the guest agent")
-    boolean quiesce;
+        negatable = true,
+        description =
+            "freeze the file systems through the guest agent or fail; or never freeze them")
+    @Nullable Boolean quiesce;
+
+    @Option(
+        names = "--exclude",
+        paramLabel = "DEVICE",
+        description = "leave this disk out of this snapshot; repeatable")
+    List<String> exclude = new ArrayList<>();
 
     @Option(names = "--memory", description = "also save the guest's memory")
     boolean memory;
@@ -160,7 +172,7 @@ final class VmSnapshots {
       }
       Point point = new Point(list.single(), given.snapshot());
       adoption
-          .call(session, list.vms(), adopt -> take(session, point, adopt))
+          .call(session, list.vms(), exclude, adopt -> take(session, point, adopt))
           .ifPresent(taken -> {
             List<String> lines = new ArrayList<>(adoption.lines(session, taken.adoption()));
             lines.addAll(VmText.taken(taken));
@@ -189,7 +201,8 @@ final class VmSnapshots {
               remark.text,
               force,
               kind == RequestedKind.AUTO ? null : kind,
-              adopt));
+              adopt,
+              exclude.isEmpty() ? null : exclude));
     }
 
     private void runForGroup(Session session, VmListArgument list, String snapshotName)
@@ -201,6 +214,7 @@ final class VmSnapshots {
               .call(
                   session,
                   list.vms(),
+                  exclude,
                   adopt ->
                       session.call(
                           VmGroupOperations.SNAPSHOT,
@@ -212,7 +226,8 @@ final class VmSnapshots {
                               Times.future(session, remark.expires),
                               remark.text,
                               force,
-                              adopt)))
+                              adopt,
+                              exclude.isEmpty() ? null : exclude)))
               .orElse(null);
       if (taken == null) {
         return;

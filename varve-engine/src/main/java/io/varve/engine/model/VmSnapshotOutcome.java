@@ -7,7 +7,7 @@ import java.util.List;
 /// A snapshot of all disks of a VM.
 ///
 /// @param disks the snapshot of each disk
-/// @param left the VM's devices that were excluded because they are not in a pool
+/// @param left the VM's devices that were left out
 /// @param reached the consistency level achieved
 /// @param pause how long the guest was paused, according to the hypervisor
 /// @param troubles failures that did not prevent the snapshot, one sentence each

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// The engine's part in direct backups, which read a VM's disks straight into repositories (ADR
@@ -57,8 +58,14 @@ public interface DirectVms {
 
     boolean isOff() throws IOException;
 
-    /// See [VmBackup#hasAgent].
+    /// See [io.varve.engine.vm.GuestControl#hasAgent].
     boolean hasAgent() throws IOException;
+
+    /// Replaces [VmSnapshotSpec.Quiescing#AUTO] with the mode for this guest.
+    ///
+    /// @param skipped is told why a guest that has an agent cannot be frozen
+    VmSnapshotSpec resolveQuiescing(VmSnapshotSpec spec, Consumer<String> skipped)
+        throws IOException;
 
     /// Opens a reading, which the caller closes.
     ///
@@ -80,7 +87,7 @@ public interface DirectVms {
   /// Fails if another process is reading the VM. Gives a new disk its record.
   Session open(String vm) throws IOException;
 
-  /// See [VmBackup#hasAgent]. The VM may have its disks in a pool.
+  /// See [io.varve.engine.vm.GuestControl#hasAgent]. The VM may have its disks in a pool.
   boolean hasAgent(String vm) throws IOException;
 
   /// A failure of a read, with its fix.

@@ -10,6 +10,9 @@ public interface Freeze {
   /// The warning for a freeze that [#hasLapsed].
   String LAPSED = "The guest reported that its file systems did not stay frozen.";
 
+  /// The ID that the guest agent reports for Windows.
+  String WINDOWS = "mswindows";
+
   /// Freezes the file systems, and returns their number.
   ///
   /// @throws VmException if the guest refuses or times out; it may still freeze them later

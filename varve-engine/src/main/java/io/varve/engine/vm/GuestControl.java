@@ -63,6 +63,16 @@ public interface GuestControl {
     throw notReached();
   }
 
+  /// True if the guest's agent is connected. It does not contact the guest, so it never waits.
+  default boolean hasAgent() throws VmException {
+    return false;
+  }
+
+  /// True if the guest is Windows. It may ask the agent, and waits some seconds for that.
+  default boolean isWindows() throws VmException {
+    return false;
+  }
+
   /// Checks that the guest is running, that its agent answers and that nothing is frozen yet.
   /// [Freeze#end] must follow.
   default Freeze freeze() throws VmException {

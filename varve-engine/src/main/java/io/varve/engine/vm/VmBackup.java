@@ -207,11 +207,6 @@ public interface VmBackup {
   /// The tool that appears to manage the VM, such as `Vagrant`; null if none is recognized.
   @Nullable String manager() throws VmException;
 
-  /// True if the VM runs, and its guest agent is connected.
-  default boolean hasAgent() throws VmException {
-    return false;
-  }
-
   /// Adds the paths and owners of the VM's images to its [RunningVm#bootDefinition], for
   /// [VmImages#stored].
   default String withImages(String definition) throws IOException {

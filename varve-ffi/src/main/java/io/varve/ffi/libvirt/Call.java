@@ -173,6 +173,12 @@ enum Call {
   FILE_SYSTEMS("virDomainGetFSInfo", 3),
   /// `void virDomainFSInfoFree(virDomainFSInfoPtr info)`
   FREE_FILE_SYSTEM("virDomainFSInfoFree", 1),
+  /// `int virDomainGetGuestInfo(virDomainPtr domain, unsigned int types, virTypedParameterPtr
+  /// *params, int *nparams, unsigned int flags)`, for [#FREE_PARAMETERS]
+  GUEST_INFO("virDomainGetGuestInfo", 5),
+  /// `int virTypedParamsGetString(virTypedParameterPtr params, int nparams, const char *name, const
+  /// char **value)`, which leaves the string in `params`
+  TEXT_PARAMETER("virTypedParamsGetString", 4),
   /// `int virDomainGetJobStats(virDomainPtr domain, int *type, virTypedParameterPtr *params, int
   /// *nparams, unsigned int flags)`, for [#FREE_PARAMETERS]
   JOB("virDomainGetJobStats", 5),

@@ -47,6 +47,9 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `VIR_DOMAIN_SNAPSHOT_CREATE_LIVE`: the guest runs while its memory is written.
   public static final int SNAPSHOT_LIVE = 256;
 
+  /// `VIR_DOMAIN_GUEST_INFO_OS`
+  private static final int GUEST_INFO_OS = 2;
+
   /// A job whose operation libvirt does not report.
   private static final int UNNAMED_JOB = -1;
 
@@ -459,6 +462,29 @@ public final class LibvirtDomain implements AutoCloseable {
       }
       library.invoke(Call.FREE, entries);
       return count;
+    }
+  }
+
+  /// `virDomainGetGuestInfo`: the ID of the operating system as the guest's agent reports it, such
+  /// as `debian` or `mswindows`; empty if it reports none.
+  public String operatingSystem() throws LibvirtException {
+    MemorySegment domain = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment array = arena.allocate(ADDRESS);
+      MemorySegment length = arena.allocate(JAVA_INT);
+      library.number(Call.GUEST_INFO, domain, GUEST_INFO_OS, array, length, 0);
+      MemorySegment parameters = array.get(ADDRESS, 0);
+      int count = length.get(JAVA_INT, 0);
+      try {
+        MemorySegment value = arena.allocate(ADDRESS);
+        if (count > 0) {
+          library.number(
+              Call.TEXT_PARAMETER, parameters, count, arena.allocateFrom("os.id"), value);
+        }
+        return Library.text(value.get(ADDRESS, 0));
+      } finally {
+        library.invoke(Call.FREE_PARAMETERS, parameters, count);
+      }
     }
   }
 

@@ -186,6 +186,12 @@ public final class DirectBackup {
   private Result run(SequencedMap<Destination, RepositoryTarget> targets) throws IOException {
     prepare(targets);
     notes.addAll(session.notes());
+    spec =
+        session.resolveQuiescing(
+            spec,
+            why ->
+                notQuiesced =
+                    new RefusedException(ProblemCode.VM_REFUSED, why, "Check the guest agent."));
     if (request.automatic && spec.quiesce() && !(session.isRunning() && session.hasAgent())) {
       spec = VmSnapshotSpec.PLAIN;
       if (session.isRunning()) {
@@ -339,7 +345,7 @@ public final class DirectBackup {
     } catch (VmStartedException | ScratchLimitException e) {
       throw e;
     } catch (VmException e) {
-      if (!request.automatic || !spec.quiesce()) {
+      if (!spec.quiesce() || (request.spec.quiesce() && !request.automatic)) {
         throw e;
       }
       // A crash-consistent backup is better than none.

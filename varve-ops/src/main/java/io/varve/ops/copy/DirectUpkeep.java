@@ -178,7 +178,7 @@ public final class DirectUpkeep implements AutoCloseable {
     };
   }
 
-  static String notQuiesced(String name, VarveException why) {
+  public static String notQuiesced(String name, VarveException why) {
     return "@%s is only crash-consistent, the guest was not quiesced: %s"
         .formatted(name, why.reason());
   }

@@ -322,7 +322,7 @@ public final class FollowedReplication {
           known != null && known.name().equals(vm)
               ? known
               : context.internals().rollbacks().inspect(vm);
-      for (String device : UncoveredDisks.notExcluded(context, view)) {
+      for (String device : UncoveredDisks.notExcluded(view)) {
         events.accept(
             followed.to(),
             UpkeepEvent.failed(

@@ -547,7 +547,7 @@ final class VmChecks {
     // Such a caller cannot tell a disk in a hidden pool from one in no pool.
     for (VmView vm : context.caller().isLimitedToPools() ? List.<VmView>of() : local()) {
       if (isProtected(vm.name())) {
-        uncovered(vm, UncoveredDisks.all(context, vm));
+        uncovered(vm, UncoveredDisks.all(vm));
       }
     }
   }

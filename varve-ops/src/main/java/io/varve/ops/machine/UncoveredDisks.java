@@ -2,6 +2,7 @@
 package io.varve.ops.machine;
 
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.ExcludedDisk.Kind;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Mirrors;
@@ -13,7 +14,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Predicate;
+import java.util.Set;
 
 /// The disks of a VM that are in no pool, so that a restore would lack them. The home records those
 /// that the administrator has left out on purpose, by the VM's id. A VM with mirrors has them in
@@ -78,47 +79,33 @@ public final class UncoveredDisks {
     stored.write(all);
   }
 
-  /// The files, block devices and network disks that the guest writes, and that were not excluded.
-  public static List<ExcludedDisk> all(OperationContext context, VmView vm) {
-    return select(context, vm, false);
+  /// The files, block devices and network disks that the guest writes, and that are neither
+  /// excluded nor marked with `snapshot='no'`.
+  public static List<ExcludedDisk> all(VmView vm) {
+    return vm.excluded().stream().filter(ExcludedDisk::isUncovered).toList();
   }
 
   /// The devices that have an excluded disk now.
-  public static List<String> excluded(OperationContext context, VmView vm) {
-    return select(context, vm, true).stream().map(ExcludedDisk::device).toList();
+  public static List<String> excluded(VmView vm) {
+    return devices(vm, Set.of(Kind.EXCLUDED));
   }
 
-  /// The devices of [#all] that have a path on this host. A restore fails without them.
-  public static List<String> notExcluded(OperationContext context, VmView vm) {
-    return withPaths(vm, all(context, vm).stream().map(ExcludedDisk::device).toList());
+  /// The devices that have a path on this host, and without which a restore fails. A mark keeps a
+  /// disk out of snapshots, and is no decision to do without its backup.
+  public static List<String> notExcluded(VmView vm) {
+    return withPaths(vm, devices(vm, Set.of(Kind.DRIVE, Kind.MARKED)));
+  }
+
+  private static List<String> devices(VmView vm, Set<Kind> kinds) {
+    return vm.excluded().stream()
+        .filter(disk -> disk.writable() && disk.attached() && kinds.contains(disk.kind()))
+        .map(ExcludedDisk::device)
+        .toList();
   }
 
   /// Those of the devices that have a path on this host.
   public static List<String> withPaths(VmView vm, List<String> devices) {
     return devices.stream().filter(device -> path(vm, device).isPresent()).toList();
-  }
-
-  private static List<ExcludedDisk> select(OperationContext context, VmView vm, boolean excluded) {
-    // Passthrough devices and shared folders are not disks.
-    List<ExcludedDisk> disks =
-        vm.excluded().stream()
-            .filter(disk -> disk.writable() && disk.attached())
-            .filter(disk ->
-                path(vm, disk.device()).isPresent()
-                    || disk.device().matches("(vd|sd|hd|xvd)[a-z]+|nvme.*"))
-            .toList();
-    if (disks.isEmpty()) {
-      return disks;
-    }
-    List<Mirrors.Exclusion> exclusions = read(context, vm.name());
-    boolean mirrored = context.internals().mirrors().settings(vm.name()).isPresent();
-    Predicate<ExcludedDisk> isExcluded =
-        disk ->
-            mirrored
-                ? disk.source().equals(Mirrors.EXCLUDED)
-                : exclusions.stream()
-                    .anyMatch(each -> each.matches(disk.device(), source(vm, disk)));
-    return disks.stream().filter(excluded ? isExcluded : isExcluded.negate()).toList();
   }
 
   public static String problem(String device) {
@@ -128,7 +115,12 @@ public final class UncoveredDisks {
   /// @param command a `vm protect` of the VM, to which each fix adds its option
   public static String cure(String command, VmView vm, List<String> devices) {
     String pool = VmResults.pools(vm).stream().findFirst().orElse("POOL");
-    return "Add it to the pool: %s --pool %s. Or leave it out: %1$s --exclude %s"
-        .formatted(command, pool, String.join(" --exclude ", devices));
+    boolean marked = devices(vm, Set.of(Kind.MARKED)).stream().anyMatch(devices::contains);
+    return "%s it to the pool: %s --pool %s. Or leave it out: %2$s --exclude %s"
+        .formatted(
+            marked ? "Remove snapshot='no' with virsh edit, and add" : "Add",
+            command,
+            pool,
+            String.join(" --exclude ", devices));
   }
 }

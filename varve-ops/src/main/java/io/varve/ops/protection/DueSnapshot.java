@@ -60,8 +60,11 @@ final class DueSnapshot {
     if (!events.isEmpty()) {
       UpkeepFailure.replace(context, name, pool, failures);
     }
-    if (!failures.isEmpty()) {
-      throw ProtectionPlan.failure(failures.getFirst().message(), failures.getFirst().cure());
+    for (Failure failure : failures) {
+      // The plan names such a disk, and the remaining steps still protect the others.
+      if (failure.cause().step() != FailureCause.Step.UNCOVERED_DISK) {
+        throw ProtectionPlan.failure(failure.message(), failure.cure());
+      }
     }
     if (context.internals().mirrors().settings(name).filter(each -> !each.direct()).isPresent()) {
       // Excluding a disk, or including it again, makes no scheduled snapshot due.

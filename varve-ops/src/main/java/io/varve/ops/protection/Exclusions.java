@@ -30,14 +30,14 @@ record Exclusions(List<String> devices, boolean replace) {
   }
 
   /// All devices that are left out afterwards, for a VM whose disks are in pools.
-  List<String> after(OperationContext context, @Nullable VmView vm) {
-    List<String> earlier = vm == null || replace ? List.of() : UncoveredDisks.excluded(context, vm);
+  List<String> after(@Nullable VmView vm) {
+    List<String> earlier = vm == null || replace ? List.of() : UncoveredDisks.excluded(vm);
     return Stream.concat(earlier.stream(), devices.stream()).distinct().toList();
   }
 
   /// The devices that an adoption must leave alone.
-  List<String> notAdopted(OperationContext context, @Nullable VmView vm) {
-    List<String> files = vm == null ? List.of() : UncoveredDisks.withPaths(vm, after(context, vm));
+  List<String> notAdopted(@Nullable VmView vm) {
+    List<String> files = vm == null ? List.of() : UncoveredDisks.withPaths(vm, after(vm));
     return Stream.concat(files.stream(), devices.stream()).distinct().toList();
   }
 
@@ -62,7 +62,7 @@ record Exclusions(List<String> devices, boolean replace) {
   /// Without an adoption, each disk that a replica would lack needs a decision.
   ///
   /// @param typed the request that a fix repeats
-  void check(OperationContext context, VmView vm, boolean replicated, ProtectVm typed) {
+  void check(VmView vm, boolean replicated, ProtectVm typed) {
     for (String device : devices) {
       if (vm.excluded().stream().noneMatch(disk -> disk.device().equals(device))) {
         throw ApiException.usage(
@@ -70,9 +70,9 @@ record Exclusions(List<String> devices, boolean replace) {
             "list its disks: varve vm show " + vm.name());
       }
     }
-    List<String> lacking = new ArrayList<>(UncoveredDisks.notExcluded(context, vm));
-    lacking.addAll(UncoveredDisks.withPaths(vm, UncoveredDisks.excluded(context, vm)));
-    lacking.removeAll(after(context, vm));
+    List<String> lacking = new ArrayList<>(UncoveredDisks.notExcluded(vm));
+    lacking.addAll(UncoveredDisks.withPaths(vm, UncoveredDisks.excluded(vm)));
+    lacking.removeAll(after(vm));
     if (replicated && !lacking.isEmpty()) {
       throw ProtectionPlan.failure(
           "VM '%s': %s".formatted(vm.name(), UncoveredDisks.problem(String.join(", ", lacking))),

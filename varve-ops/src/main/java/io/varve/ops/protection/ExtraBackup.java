@@ -244,7 +244,10 @@ final class ExtraBackup {
                 null,
                 false,
                 null,
-                false),
+                false,
+                null),
+            // A disk outside the pools must not keep the others from being backed up.
+            null,
             context);
     run.taken(EventSubject.vm(vm), taken.name(), Enums.convert(taken.reached(), Consistency.class));
     taken.troubles().forEach(text -> run.note(EventSubject.vm(vm), text));

@@ -121,12 +121,12 @@ final class ProtectionPlanner {
       if (target != null) {
         StorageAdvice.require(context, request.vm(), List.of(target), true);
       }
-      List<String> alone = exclusions.notAdopted(context, known);
+      List<String> alone = exclusions.notAdopted(known);
       adoption =
           RelocateHandlers.adopt(new AdoptVm(domain, target, null, alone, false, true), context);
       // The domain may be registered under another name, and have exclusions there.
       known = registered(Objects.requireNonNull(adoption.vm()));
-      List<String> all = exclusions.notAdopted(context, known);
+      List<String> all = exclusions.notAdopted(known);
       if (!all.equals(alone)) {
         adoption =
             RelocateHandlers.adopt(new AdoptVm(domain, target, null, all, false, true), context);
@@ -152,7 +152,7 @@ final class ProtectionPlanner {
       }
     } else if (known != null) {
       leftOut(plan, VmResults.excluded(known.excluded()));
-      exclusions.check(context, known, !change.after.isDefault(Setting.TO), request);
+      exclusions.check(known, !change.after.isDefault(Setting.TO), request);
       exclusions.add(context, plan);
     }
     requireDisks(plan.vm(), known);
@@ -161,7 +161,10 @@ final class ProtectionPlanner {
     if (known != null) {
       IntakeStep.requireNoDrift(context, plan, known);
     }
-    if (known != null && !change.isRestore && changesOnlyDisks() && isProtectedOtherwise(current)) {
+    if (known != null
+        && !change.isRestore
+        && changesOnlyDisks()
+        && (isProtectedOtherwise(current) || onlyExcludes())) {
       return plan;
     }
 
@@ -174,7 +177,7 @@ final class ProtectionPlanner {
         plan,
         current,
         () -> LayerBudget.of(varve, plan.vm(), vm, domain == null ? request.vm() : domain, adopted),
-        exclusions.after(context, known));
+        exclusions.after(known));
   }
 
   private ProtectionPlan plan(MirrorSteps mirrors) throws IOException {
@@ -331,6 +334,13 @@ final class ProtectionPlanner {
   private boolean changesOnlyDisks() {
     return (request.pool() != null || !exclusions.isEmpty() || change.touches(Setting.TAKE_IN))
         && Setting.INHERITABLE.stream().noneMatch(change::touches);
+  }
+
+  /// Exclusions also apply to manual snapshots, so a VM needs no schedule to have them.
+  private boolean onlyExcludes() {
+    return request.pool() == null
+        && !change.touches(Setting.TAKE_IN)
+        && change.after.isDefault(Setting.KEEP);
   }
 
   /// The schedules of single disks, which take precedence over that of their VM.

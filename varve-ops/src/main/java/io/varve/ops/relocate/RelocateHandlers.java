@@ -49,6 +49,12 @@ public final class RelocateHandlers {
 
   public static RelocationReport adopt(AdoptVm request, OperationContext context)
       throws IOException {
+    return adopt(request, request.exclude(), context);
+  }
+
+  /// @param permanent those of the excluded devices that are added to the VM's stored exclusions
+  public static RelocationReport adopt(
+      AdoptVm request, List<String> permanent, OperationContext context) throws IOException {
     String address = LibvirtDomains.SCHEME + new LibvirtDomains(context).qualify(request.domain());
     VmAdoptSpec spec =
         new VmAdoptSpec(
@@ -62,7 +68,7 @@ public final class RelocateHandlers {
     Relocation adopted = context.varve().relocations().adopt(spec);
     if (adopted.done()) {
       // Those of a VM that had mirrors stay excluded.
-      List<String> devices = new ArrayList<>(request.exclude());
+      List<String> devices = new ArrayList<>(permanent);
       adopted.excluded().stream()
           .filter(disk -> disk.source().equals(Mirrors.EXCLUDED))
           .forEach(disk -> devices.add(disk.device()));

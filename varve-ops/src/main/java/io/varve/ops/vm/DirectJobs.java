@@ -61,6 +61,14 @@ final class DirectJobs {
                       VmAddresses.domain(context.internals().rollbacks().inspect(vm).address())),
                   poolForDisks(context)));
     }
+    if (request.exclude() != null && !request.exclude().isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' is backed up directly, so its snapshot is a backup of all its disks"
+              .formatted(vm),
+          "Omit --exclude. To leave a disk out of all backups: varve vm protect %s --exclude DEVICE"
+              .formatted(vm));
+    }
     if (spec.memory() || spec.kind() == SnapshotKindChoice.COMPUTE || remark.expires() != null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -97,13 +105,17 @@ final class DirectJobs {
           failure.cure(),
           failure);
     }
+    VarveException notQuiesced = result.notQuiesced();
+    if (notQuiesced != null && !spec.quiesce()) {
+      context.warn(DirectUpkeep.notQuiesced(result.name(), notQuiesced));
+    }
     List<String> notes = new ArrayList<>(result.notes());
     notes.add("It is a backup in %s, and expires with the retention there.".formatted(where));
     List<ExcludedDisk> excluded = context.varve().vms().show(vm).excluded();
     return new TakenVmSnapshot(
         vm,
         result.name(),
-        Enums.convert(spec.asked(), Consistency.class),
+        VmSnapshotResults.asked(spec, result.reached()),
         Enums.convert(result.reached(), Consistency.class),
         0,
         List.of(),

@@ -15,12 +15,14 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.text.Names;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.SnapshotCoverage;
 import io.varve.engine.vm.VmBackup;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
@@ -55,11 +57,14 @@ import org.jspecify.annotations.Nullable;
 final class DomainAdoptions {
   /// @param domain `NAME` or `URI#NAME`
   /// @param image the file of its first disk
+  /// @param exclude the devices that are not adopted
+  /// @param outside the devices that stay outside the pools, without the stored exclusions
   private record Step(
       String domain,
       @Nullable Path image,
       AdoptionPool pool,
       List<String> exclude,
+      List<ExcludedDisk> outside,
       DomainAdoption preview) {}
 
   private final OperationContext context;
@@ -67,14 +72,27 @@ final class DomainAdoptions {
   private final List<Step> steps = new ArrayList<>();
   private final Map<String, DomainAdoption> done = new LinkedHashMap<>();
 
-  private DomainAdoptions(OperationContext context) {
+  /// The devices that the request excludes, and those that its VMs have.
+  private final List<String> once;
+
+  private final List<String> devices = new ArrayList<>();
+
+  private DomainAdoptions(@Nullable List<String> once, OperationContext context) {
+    this.once = Objects.requireNonNullElse(once, List.of());
     this.context = context;
   }
 
-  /// @param adopt false for a plan without steps
   static DomainAdoptions plan(List<String> names, boolean adopt, OperationContext context)
       throws IOException {
-    DomainAdoptions plan = new DomainAdoptions(context);
+    return plan(names, adopt, null, context);
+  }
+
+  /// @param adopt false for a plan without steps
+  /// @param exclude devices that are not adopted this time
+  static DomainAdoptions plan(
+      List<String> names, boolean adopt, @Nullable List<String> exclude, OperationContext context)
+      throws IOException {
+    DomainAdoptions plan = new DomainAdoptions(exclude, context);
     if (!adopt) {
       for (String name : names) {
         plan.vms.add(
@@ -88,7 +106,7 @@ final class DomainAdoptions {
 
   static List<DomainAdoption> preview(PreviewAdoptions request, OperationContext context)
       throws IOException {
-    return new DomainAdoptions(context)
+    return new DomainAdoptions(request.exclude(), context)
         .addAll(request.vms()).steps.stream()
             .map(Step::preview)
             .filter(DomainAdoptions::moves)
@@ -101,6 +119,9 @@ final class DomainAdoptions {
       vms.add(add(name));
     }
     VmLists.check(vms);
+    if (!steps.isEmpty()) {
+      SnapshotCoverage.requireDevices(once, devices);
+    }
     Map<String, Path> newPools = new HashMap<>();
     for (Step step : steps) {
       Path directory = step.pool.newDirectory();
@@ -145,6 +166,8 @@ final class DomainAdoptions {
   /// Leaves mirrored and served VMs, plain QEMU, and disks that were excluded as they are.
   private String addRegistered(String name) throws IOException {
     VmView vm = context.internals().rollbacks().inspect(name);
+    vm.disks().forEach(disk -> devices.add(disk.device()));
+    vm.excluded().forEach(disk -> devices.add(disk.device()));
     if (!VmAddresses.isLibvirt(vm.address())
         || vm.status() == VmStatus.UNREACHABLE
         || context.internals().mirrors().settings(name).isPresent()) {
@@ -159,14 +182,23 @@ final class DomainAdoptions {
     return addDomain(
         VmAddresses.domain(vm.address()),
         pool == null ? null : new AdoptionPool(pool, null),
-        UncoveredDisks.withPaths(vm, UncoveredDisks.excluded(context, vm)));
+        UncoveredDisks.excluded(vm));
   }
 
   /// @param own the pool that has its other disks, or null
-  private String addDomain(String domain, @Nullable AdoptionPool own, List<String> exclude)
+  /// @param stored the devices of its stored exclusions
+  private String addDomain(String domain, @Nullable AdoptionPool own, List<String> stored)
       throws IOException {
     String address = VmAddresses.LIBVIRT + domain;
-    Path image = firstImage(address, exclude);
+    List<VmBackup.Source> sources = context.internals().mirrors().sources(address);
+    sources.forEach(source -> devices.add(source.device()));
+    List<String> exclude =
+        sources.stream()
+            .filter(source -> source.description().startsWith("/"))
+            .map(VmBackup.Source::device)
+            .filter(device -> stored.contains(device) || once.contains(device))
+            .toList();
+    Path image = firstImage(sources, exclude);
     AdoptionPool pool = own;
     if (pool == null) {
       if (image == null) {
@@ -198,6 +230,7 @@ final class DomainAdoptions {
           "%s seems to manage %s, and expects its disks where they are; 'varve vm protect --leave-disks' does not move them"
               .formatted(manager, vm));
     }
+    preview.excluded().forEach(disk -> devices.add(disk.device()));
     RelocationReport report = RelocateHandlers.report(preview);
     boolean creates = directory != null && steps.stream().map(Step::pool).noneMatch(pool::equals);
     steps.add(
@@ -206,6 +239,7 @@ final class DomainAdoptions {
             image,
             pool,
             exclude,
+            preview.excluded().stream().filter(disk -> !stored.contains(disk.device())).toList(),
             new DomainAdoption(
                 vm,
                 pool.name(),
@@ -236,8 +270,9 @@ final class DomainAdoptions {
     return release + ShellWord.of(Objects.requireNonNull(image.getParent()));
   }
 
-  private @Nullable Path firstImage(String address, List<String> exclude) throws IOException {
-    for (VmBackup.Source source : context.internals().mirrors().sources(address)) {
+  private static @Nullable Path firstImage(List<VmBackup.Source> sources, List<String> exclude)
+      throws IOException {
+    for (VmBackup.Source source : sources) {
       if (source.kind() == VmBackup.Kind.DISK
           && !exclude.contains(source.device())
           && source.description().startsWith("/")) {
@@ -281,6 +316,15 @@ final class DomainAdoptions {
             "the adoption of '%s' creates the snapshot '%s' itself"
                 .formatted(step.preview.vm(), name),
             "Choose another name.");
+      }
+    }
+  }
+
+  /// Refuses a snapshot that would lack a disk even after the adoptions.
+  void requireComplete() {
+    for (Step step : steps) {
+      if (moves(step.preview)) {
+        SnapshotCoverage.requireComplete(step.preview.vm(), step.outside, once);
       }
     }
   }
@@ -350,7 +394,9 @@ final class DomainAdoptions {
     step.pool.create(context);
     RelocationReport report =
         RelocateHandlers.adopt(
-            new AdoptVm(step.domain, step.pool.name(), null, step.exclude, false, false), context);
+            new AdoptVm(step.domain, step.pool.name(), null, step.exclude, false, false),
+            List.of(),
+            context);
     DomainAdoption plan = step.preview;
     DomainAdoption result =
         new DomainAdoption(

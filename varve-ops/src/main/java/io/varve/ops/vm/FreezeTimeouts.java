@@ -3,6 +3,7 @@ package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmSnapshotSpec.Quiescing;
 import io.varve.ops.Fields;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -10,6 +11,14 @@ import org.jspecify.annotations.Nullable;
 /// Parses the `freezeTimeout` field of a request.
 public final class FreezeTimeouts {
   private FreezeTimeouts() {}
+
+  /// Adds the fields `quiesce` and `freezeTimeout` of a snapshot request.
+  static VmSnapshotSpec apply(
+      VmSnapshotSpec spec, @Nullable Boolean quiesce, @Nullable String timeout) {
+    Quiescing mode =
+        quiesce == null ? Quiescing.AUTO : quiesce ? Quiescing.ALWAYS : Quiescing.NEVER;
+    return spec.withQuiescing(mode, parse(timeout, quiesce == null ? !spec.memory() : quiesce));
+  }
 
   /// Null if the field was not given.
   public static @Nullable Duration parse(@Nullable String text, boolean quiesce) {

@@ -80,7 +80,7 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
       context
           .internals()
           .groups()
-          .snapshot(vms, snapshot, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
+          .snapshot(vms, snapshot, VmSnapshotSpec.AUTO, SnapshotRemark.NONE);
     } else {
       VmLists.warnUnlessTogether(vms, snapshot, context);
     }

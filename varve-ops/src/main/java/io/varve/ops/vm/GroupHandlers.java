@@ -30,11 +30,11 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.failover.VmMoves;
 import io.varve.ops.snapshot.Remarks;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 
@@ -56,10 +56,18 @@ public final class GroupHandlers {
       throws IOException {
     VmLists.check(request.vms());
     SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
-    Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
-    VmSnapshotSpec spec = new VmSnapshotSpec(request.quiesce(), false, timeout, request.force());
-    DomainAdoptions adoptions = DomainAdoptions.plan(request.vms(), request.adopt(), context);
+    Set<String> exclude = Set.copyOf(Objects.requireNonNullElse(request.exclude(), List.of()));
+    VmSnapshotSpec spec =
+        FreezeTimeouts.apply(
+            new VmSnapshotSpec(false, false, null, request.force()).coveringAllExcept(exclude),
+            request.quiesce(),
+            request.freezeTimeout());
+    DomainAdoptions adoptions =
+        DomainAdoptions.plan(request.vms(), request.adopt(), request.exclude(), context);
     adoptions.requireFreeSnapshot(request.name());
+    if (!request.force()) {
+      adoptions.requireComplete();
+    }
     VmGroups.Outcome taken =
         adoptions.runBefore(() ->
             context.internals().groups().snapshot(adoptions.vms(), request.name(), spec, remark));

@@ -33,6 +33,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmSnapshotSpec.Quiescing;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.view.Hypervisors;
@@ -64,6 +65,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
 public final class VmHandlers {
@@ -207,25 +209,34 @@ public final class VmHandlers {
         .toList();
   }
 
-  public static TakenVmSnapshot snapshot(SnapshotVm request, OperationContext context)
+  private static TakenVmSnapshot snapshot(SnapshotVm request, OperationContext context)
+      throws IOException {
+    return snapshot(
+        request, Set.copyOf(Objects.requireNonNullElse(request.exclude(), List.of())), context);
+  }
+
+  /// @param allExcept see [VmSnapshotSpec#allExcept]
+  public static TakenVmSnapshot snapshot(
+      SnapshotVm request, @Nullable Set<String> allExcept, OperationContext context)
       throws IOException {
     SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
-    Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
+    SnapshotKindChoice kind =
+        Enums.convert(
+            Objects.requireNonNullElse(request.kind(), RequestedKind.AUTO),
+            SnapshotKindChoice.class);
     VmSnapshotSpec spec =
-        new VmSnapshotSpec(
+        FreezeTimeouts.apply(
+            new VmSnapshotSpec(
+                Quiescing.AUTO, request.memory(), null, request.force(), kind, allExcept),
             request.quiesce(),
-            request.memory(),
-            timeout,
-            request.force(),
-            Enums.convert(
-                Objects.requireNonNullElse(request.kind(), RequestedKind.AUTO),
-                SnapshotKindChoice.class));
+            request.freezeTimeout());
     if (DirectJobs.isDirect(context, request.vm())) {
       return DirectJobs.snapshot(request, spec, remark, context);
     }
     DomainAdoptions adoptions =
-        DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);
+        DomainAdoptions.plan(List.of(request.vm()), request.adopt(), request.exclude(), context);
     adoptions.requireFreeSnapshot(request.name());
+    adoptions.requireComplete();
     String vm = adoptions.vms().getFirst();
     VmSnapshotOutcome taken =
         adoptions.runBefore(() -> {

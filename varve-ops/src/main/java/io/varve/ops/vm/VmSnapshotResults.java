@@ -18,6 +18,13 @@ import org.jspecify.annotations.Nullable;
 final class VmSnapshotResults {
   private VmSnapshotResults() {}
 
+  /// A guest that was quiesced by default counts as asked to be.
+  static Consistency asked(VmSnapshotSpec spec, io.varve.engine.model.Consistency reached) {
+    return reached == io.varve.engine.model.Consistency.QUIESCED
+        ? Consistency.QUIESCED
+        : Enums.convert(spec.asked(), Consistency.class);
+  }
+
   static TakenVmSnapshot of(
       VmSnapshotOutcome taken,
       VmSnapshotSpec spec,
@@ -28,7 +35,7 @@ final class VmSnapshotResults {
     return new TakenVmSnapshot(
         taken.vm(),
         taken.name(),
-        Enums.convert(spec.asked(), Consistency.class),
+        asked(spec, taken.reached()),
         Enums.convert(taken.reached(), Consistency.class),
         taken.pause().toNanos() / 1000,
         SnapshotResults.taken(context.varve(), taken.disks(), remark.expires()),

@@ -224,7 +224,8 @@ class FirstUseTest {
                             OpsBed.token(Role.OPERATOR),
                             VmOperations.SNAPSHOT,
                             new SnapshotVm(
-                                "web", "one", false, null, false, null, null, false, null, adopt)))
+                                "web", "one", false, null, false, null, null, false, null, adopt,
+                                null)))
                 .problem();
 
     assertThat(refusal.apply(true).code()).isEqualTo("forbidden");

@@ -130,8 +130,12 @@ final class PolicyBed implements AutoCloseable {
     ops.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
   }
 
-  void nextDay() {
+  void advanceOneDay() {
     now = now.plus(Duration.ofDays(1));
+  }
+
+  void nextDay() {
+    advanceOneDay();
     upkeep();
   }
 

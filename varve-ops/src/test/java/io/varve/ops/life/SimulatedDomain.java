@@ -31,6 +31,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -52,6 +53,9 @@ final class SimulatedDomain implements RunningVm {
 
   /// The file of each device.
   final SortedMap<String, Path> files = new ConcurrentSkipListMap<>();
+
+  /// The devices that are marked with `snapshot='no'`.
+  volatile Set<String> marked = Set.of();
 
   /// The setting that an edit changes.
   volatile int memory;
@@ -240,7 +244,10 @@ final class SimulatedDomain implements RunningVm {
         plain.references(),
         plain.storedDevices(),
         plain.countedLayers(),
-        chains);
+        chains,
+        List.of(),
+        List.of(),
+        marked);
   }
 
   @Override

@@ -304,7 +304,7 @@ class SharedPoolsIT {
 
     h2.command(
         VmOperations.SNAPSHOT,
-        new SnapshotVm("web", "live", false, null, false, null, null, false, null, false));
+        new SnapshotVm("web", "live", false, null, false, null, null, false, null, false, null));
 
     DeleteSnapshots delete = new DeleteSnapshots(List.of("template@v0"), false, "none", false);
     assertThat(h1.command(SnapshotOperations.DELETE_SELECTION, delete).jobs())

@@ -111,7 +111,7 @@ final class DirectBed implements AutoCloseable {
   }
 
   private static SnapshotVm snapshot(String vm, String name) {
-    return new SnapshotVm(vm, name, false, null, false, null, null, false, null, false);
+    return new SnapshotVm(vm, name, false, null, false, null, null, false, null, false, null);
   }
 
   <Q extends Record, R> R call(StepHook hook, Operation<Q, R> operation, Q request)

@@ -204,10 +204,13 @@ class DiskOptionsIT {
 
   /// Leaves the patterns 1, 3, 0 and 4. The zeros cover data of the backing file.
   private void writeAroundTwoSnapshots() throws IOException {
+    // A snapshot of the VM would leave a marked disk out.
+    String snapshot =
+        bed.host.stored(VM).contains("snapshot='no'") ? "snapshot create" : "vm snapshot";
     bed.write(VM, 2, 1, 1);
-    bed.ok("vm snapshot copy@s1");
+    bed.ok(snapshot + " copy@s1");
     bed.write(VM, 3, 1, 1);
-    bed.ok("vm snapshot copy@s2");
+    bed.ok(snapshot + " copy@s2");
     bed.write(VM, 0, 2, 1);
     bed.write(VM, 4, 3, 1);
   }

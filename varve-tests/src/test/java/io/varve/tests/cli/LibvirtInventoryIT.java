@@ -221,8 +221,11 @@ class LibvirtInventoryIT {
             .formatted(bed.diskXml("web", "vda"), bed.folder));
     String[] devices = {"vdb", "vdc", "vdd", "vde", "vdf"};
 
+    assertThat(cli.refused(1, "vm", "snapshot", "web@none").err()).contains(devices);
+    String snapshot = "snapshot web@%s --exclude " + String.join(" --exclude ", devices);
+
     for (String command :
-        List.of("show web", "snapshot web@%s", "revert web@%s --yes", "delete web --dry-run")) {
+        List.of("show web", snapshot, "revert web@%s --yes", "delete web --dry-run")) {
       assertThat(cli.ok(("vm " + command.formatted("text")).split(" ")).out())
           .as(command)
           .contains(devices);
@@ -276,6 +279,20 @@ class LibvirtInventoryIT {
   }
 
   @Test
+  void aMarkInTheStoredDefinitionAppliesToARunningDomain() throws IOException {
+    define("web", bed.diskXml("web", "vda") + bed.diskXml("data", "vdb"));
+    bed.start("web");
+    bed.store(bed.stored("web").replaceFirst("(?s)(.*)<disk ", "$1<disk snapshot='no' "));
+    Path data = bed.file("data");
+
+    assertThat(cli.ok("vm", "snapshot", "web@s").out()).contains("not in the snapshot: vdb");
+    assertThat(bed.file("data")).isEqualTo(data);
+    cli.refused(1, "vm", "snapshot", "web@memory", "--memory");
+    cli.ok("vm", "clone", "web", "copy");
+    assertThat(bed.stored("copy")).contains("vdb");
+  }
+
+  @Test
   void aRunningDomainWithANetworkDiskGetsNoMemorySnapshot() throws IOException {
     Path socket = bed.folder.resolve("nbd");
     String network =
@@ -300,7 +317,9 @@ class LibvirtInventoryIT {
 
     assertThat(cli.refused(1, "vm", "snapshot", "web@one", "--memory").err()).contains("vdb");
     cli.ok("schedule", "set", "vm:web", "--keep", "24h");
-    assertThat(cli.ok("upkeep").out()).contains("vdb");
+    Cli.Result upkeep = cli.run("upkeep");
+    assertThat(upkeep.code()).isOne();
+    assertThat(upkeep.out() + upkeep.err()).contains("--exclude vdb");
     assertThat(show("web").get("snapshots")).hasSize(1);
   }
 

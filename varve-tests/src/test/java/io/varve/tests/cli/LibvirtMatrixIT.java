@@ -33,7 +33,7 @@ class LibvirtMatrixIT {
 
   /// A configuration.
   ///
-  /// @param snapshotNames what the output of each snapshot must name
+  /// @param snapshotNames what each snapshot must name of a disk `vdb` outside the pool
   /// @param cloneNames what the output of the clone must name
   /// @param cloneLacks text of the original's definition that must not be in the clone's
   record Row(
@@ -319,7 +319,12 @@ class LibvirtMatrixIT {
   }
 
   private static void snapshot(LibvirtBed bed, Row row, String snapshot) {
-    assertNames(bed.cli.ok("vm", "snapshot", snapshot), row.snapshotNames);
+    if (row.snapshotNames.isEmpty()) {
+      bed.cli.ok("vm", "snapshot", snapshot);
+    } else {
+      assertThat(bed.cli.refused(1, "vm", "snapshot", snapshot).err()).contains(row.snapshotNames);
+      assertNames(bed.cli.ok("vm", "snapshot", snapshot, "--exclude", "vdb"), row.snapshotNames);
+    }
   }
 
   /// The clone starts while its original runs.

@@ -129,7 +129,7 @@ class NamesakeIT {
     Path outside = newImage();
     install(VirtInstall.BIOS, outside, bed.disk("data"));
     bed.add("web");
-    ok("vm snapshot web@old");
+    ok("vm snapshot web@old --exclude vda");
     reinstall(VirtInstall.BIOS, outside, bed.file("data"));
     ok("vm delete web --undefine --yes");
     assertThat(bed.virsh("list", "--all", "--name")).isBlank();

@@ -174,7 +174,7 @@ class RestoredDefinitionIT {
     web(
         bed.diskXml("data", "vdb")
             + LibvirtBed.diskXml(bed.image("outside"), "vdc").replace("qcow2", "raw"));
-    ok("vm snapshot web@one");
+    ok("vm snapshot web@one --exclude vdc");
     ok("replica send p/web vault --no-snapshot");
     String verify = "vm verify vault/web --pattern SeaBIOS --libvirt " + libvirt.uri();
 

@@ -112,7 +112,8 @@ class ScheduleVmTest {
     assertThat(vm.lastOrder().freezeTimeoutOrDefault()).hasSeconds(60);
     varve.ok("vm", "snapshot", "shop@two", "--quiesce", "--freeze-timeout", "5s");
     assertThat(vm.lastOrder().freezeTimeout()).hasSeconds(5);
-    assertThat(varve.run("vm", "snapshot", "shop@x", "--freeze-timeout", "5s").err())
+    assertThat(
+            varve.run("vm", "snapshot", "shop@x", "--no-quiesce", "--freeze-timeout", "5s").err())
         .contains("requires --quiesce");
     assertThat(varve.run("vm", "snapshot", "shop@x", "--quiesce", "--freeze-timeout", "2h").err())
         .contains("1s to 1h");

@@ -104,6 +104,20 @@ final class Definition {
         .ifPresent(processor -> root().appendChild(document.importNode(processor, true)));
   }
 
+  /// Only the definition of a running domain has the state of its channels.
+  boolean hasConnectedAgent() {
+    return Xml.descendants(root(), "devices", "channel", "target").stream()
+        .anyMatch(target ->
+            target.getAttribute("name").equals(GuestClock.CHANNEL)
+                && target.getAttribute("state").equals("connected"));
+  }
+
+  /// True if virt-install or virt-manager has recorded Windows as its operating system.
+  boolean namesWindows() {
+    return Xml.descendants(root(), "metadata", "libosinfo", "os").stream()
+        .anyMatch(os -> os.getAttribute("id").startsWith("http://microsoft.com/win"));
+  }
+
   boolean hasGenerationId() {
     return Xml.child(root(), "genid").isPresent();
   }

@@ -32,13 +32,17 @@ final class DiskSources {
       if (device.getAttribute("type").startsWith("scsi")) {
         found.add(
             new NonFileDisk(
-                "hostdev" + i, "SCSI passthrough device", Xml.child(device, "readonly").isEmpty()));
+                "hostdev" + i,
+                "SCSI passthrough device",
+                Xml.child(device, "readonly").isEmpty(),
+                false));
       } else if (device.getAttribute("type").equals("pci")) {
         // It may be a storage controller.
-        found.add(new NonFileDisk("hostdev" + i, "PCI passthrough device" + pci(device), true));
+        found.add(
+            new NonFileDisk("hostdev" + i, "PCI passthrough device" + pci(device), true, false));
       } else if (device.getAttribute("type").equals("usb")) {
         // Most are no disks, so they must not prevent a restore or a snapshot with memory.
-        found.add(new NonFileDisk("hostdev" + i, "USB passthrough device", false));
+        found.add(new NonFileDisk("hostdev" + i, "USB passthrough device", false, false));
       }
     }
     List<Element> shares = Xml.children(devices, "filesystem");
@@ -46,14 +50,15 @@ final class DiskSources {
       Element share = shares.get(i);
       if (!share.getAttribute("type").equals("ram")) {
         boolean writable = Xml.child(share, "readonly").isEmpty();
-        found.add(new NonFileDisk("filesystem" + i, "shared folder" + path(share), writable));
+        found.add(
+            new NonFileDisk("filesystem" + i, "shared folder" + path(share), writable, false));
       }
     }
     List<Element> modules = Xml.children(devices, "memory");
     for (int i = 0; i < modules.size(); i++) {
       String model = modules.get(i).getAttribute("model");
       if (PERSISTENT_MEMORY.contains(model)) {
-        found.add(new NonFileDisk(model + i, "persistent memory", true));
+        found.add(new NonFileDisk(model + i, "persistent memory", true, false));
       }
     }
     return found;

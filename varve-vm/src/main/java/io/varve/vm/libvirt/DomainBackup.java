@@ -225,15 +225,6 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
   }
 
   @Override
-  public boolean hasAgent() throws VmException {
-    return Xml.descendants(caller.answer(domain::now).root(), "devices", "channel", "target")
-        .stream()
-        .anyMatch(target ->
-            target.getAttribute("name").equals(GuestClock.CHANNEL)
-                && target.getAttribute("state").equals("connected"));
-  }
-
-  @Override
   public String withImages(String definition) throws IOException {
     return ImageComments.add(definition, caller.answer(domain::ofGuest));
   }

@@ -37,7 +37,12 @@ final class DomainFreeze implements Freeze {
 
   /// An agent refuses to count file systems that another program has frozen.
   void requireThawed() throws VmException {
-    ask(LibvirtDomain::fileSystems, "list", LONGEST_LISTING);
+    ask(LibvirtDomain::fileSystems, "list its file systems", LONGEST_LISTING);
+  }
+
+  boolean isWindows() throws VmException {
+    Order query = domain -> domain.operatingSystem().equals(WINDOWS) ? 1 : 0;
+    return ask(query, "report its operating system", LONGEST_LISTING) == 1;
   }
 
   @Override
@@ -47,7 +52,7 @@ final class DomainFreeze implements Freeze {
 
   @Override
   public int begin(Duration timeout) throws VmException {
-    int count = ask(LibvirtDomain::freeze, "flush and freeze", timeout);
+    int count = ask(LibvirtDomain::freeze, "flush and freeze its file systems", timeout);
     frozen = count > 0;
     return count;
   }
@@ -66,7 +71,7 @@ final class DomainFreeze implements Freeze {
     boolean wasFrozen = frozen;
     frozen = false;
     try {
-      int thawed = ask(LibvirtDomain::thaw, "thaw", longest);
+      int thawed = ask(LibvirtDomain::thaw, "thaw its file systems", longest);
       lapsed |= wasFrozen && thawed == 0;
       return true;
     } catch (VmException e) {
@@ -96,7 +101,7 @@ final class DomainFreeze implements Freeze {
     try {
       return last.copy().orTimeout(longest.toMillis(), TimeUnit.MILLISECONDS).join();
     } catch (CompletionException e) {
-      String failed = "the guest of '%s' did not %s its file systems".formatted(name, what);
+      String failed = "the guest of '%s' did not %s".formatted(name, what);
       if (e.getCause() instanceof LibvirtException refusal) {
         throw new VmException(failed + ": " + refusal.getMessage(), Refusal.cure(refusal), refusal);
       }

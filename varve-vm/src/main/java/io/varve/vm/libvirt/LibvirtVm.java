@@ -303,6 +303,17 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
+  public boolean hasAgent() throws VmException {
+    return answer(domain::now).hasConnectedAgent();
+  }
+
+  @Override
+  public boolean isWindows() throws VmException {
+    return answer(domain::now).namesWindows()
+        || new DomainFreeze(daemon.uri(), domain.name()).isWindows();
+  }
+
+  @Override
   public Freeze freeze() throws VmException {
     Switch.requireRunning(domain, state());
     DomainFreeze freeze = new DomainFreeze(daemon.uri(), domain.name());

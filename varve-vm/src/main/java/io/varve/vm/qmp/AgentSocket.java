@@ -16,11 +16,28 @@ final class AgentSocket {
   ///
   /// @throws VmException if it has a port, but no agent can be reached there
   static Optional<Path> find(Monitor monitor) throws VmException {
+    Optional<String> label = chardev(monitor);
+    return label.isEmpty() ? Optional.empty() : Optional.of(socket(monitor, label.get()));
+  }
+
+  /// True if a program in the guest has opened the agent's port.
+  static boolean isConnected(Monitor monitor) throws VmException {
+    Optional<String> label = chardev(monitor);
+    if (label.isPresent()) {
+      for (Answer chardev : monitor.ask("query-chardev").parts("return")) {
+        if (chardev.text("label").equals(label.get())) {
+          return chardev.flag("frontend-open");
+        }
+      }
+    }
+    return false;
+  }
+
+  private static Optional<String> chardev(Monitor monitor) throws VmException {
     for (GuestDevices.Entry device : GuestDevices.of(monitor)) {
       if (device.type().equals("virtserialport")
           && device.property(monitor, "name").textOrNone("return").equals(PORT)) {
-        return Optional.of(
-            socket(monitor, device.property(monitor, "chardev").textOrNone("return")));
+        return Optional.of(device.property(monitor, "chardev").textOrNone("return"));
       }
     }
     return Optional.empty();

@@ -45,7 +45,7 @@ final class GuestDevices {
     List<NonFileDisk> disks = new ArrayList<>();
     for (Entry device : of(monitor)) {
       if (STORAGE.matcher(device.type).matches() && VhostDisk.of(monitor, device).isEmpty()) {
-        disks.add(new NonFileDisk(device.name(), device.type + " device", true));
+        disks.add(new NonFileDisk(device.name(), device.type + " device", true, false));
       }
     }
     return disks;

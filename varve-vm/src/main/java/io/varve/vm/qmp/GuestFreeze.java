@@ -50,6 +50,14 @@ final class GuestFreeze implements Freeze, AutoCloseable {
     }
   }
 
+  boolean isWindows() throws VmException {
+    return agent
+        .ask("guest-get-osinfo", patience.agent())
+        .part("return")
+        .textOrNone("id")
+        .equals(WINDOWS);
+  }
+
   private long number() {
     return chance.nextLong(1, 1L << 52);
   }

@@ -131,6 +131,18 @@ final class QmpVm implements RunningVm {
   }
 
   @Override
+  public boolean hasAgent() throws VmException {
+    return AgentSocket.isConnected(monitor);
+  }
+
+  @Override
+  public boolean isWindows() throws VmException {
+    try (GuestFreeze guest = guest()) {
+      return guest.isWindows();
+    }
+  }
+
+  @Override
   public Freeze freeze() throws VmException {
     return guest();
   }

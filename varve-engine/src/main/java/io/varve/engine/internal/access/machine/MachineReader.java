@@ -9,6 +9,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.ExcludedDisk.Kind;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.StoredExclusions;
 import io.varve.engine.vm.DiskReference;
@@ -76,11 +77,16 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
       }
     }
     for (NonFileDisk disk : vm.nonFileDisks()) {
-      unmanaged.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
+      unmanaged.add(disk.excluded());
     }
     if (state != VmState.OFF) {
       unmanaged.addAll(pending(vm, files, served));
     }
+    Set<String> excluded = excludedDevices(entry, vm, unmanaged);
+    unmanaged.replaceAll(disk ->
+        excluded.contains(disk.device())
+            ? disk.withKind(Kind.EXCLUDED)
+            : vm.noSnapshot().contains(disk.device()) ? disk.withKind(Kind.MARKED) : disk);
     return new Machine(
         entry.name(),
         entry.vmId(),
@@ -92,15 +98,15 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         List.copyOf(unmanaged),
         List.copyOf(devices),
         List.copyOf(exports),
-        leftOut(entry, vm, unmanaged));
+        withMarked(excluded, vm));
   }
 
-  /// See [Machine#isLeftOut].
-  private Set<String> leftOut(RegisteredVm entry, VmDescription vm, List<ExcludedDisk> unmanaged)
-      throws IOException {
+  /// The devices whose disks the stored exclusions have.
+  private Set<String> excludedDevices(
+      RegisteredVm entry, VmDescription vm, List<ExcludedDisk> unmanaged) throws IOException {
     UUID id = entry.vmId();
     if (id == null || unmanaged.stream().noneMatch(ExcludedDisk::writable)) {
-      return vm.noSnapshot();
+      return Set.of();
     }
     Map<String, String> sources = new HashMap<>();
     unmanaged.forEach(disk -> sources.put(disk.device(), disk.source()));
@@ -110,7 +116,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         .entrySet()
         .removeIf(disk ->
             stored.stream().noneMatch(each -> each.matches(disk.getKey(), disk.getValue())));
-    return withMarked(sources.keySet(), vm);
+    return sources.keySet();
   }
 
   private static Set<String> withMarked(Set<String> excluded, VmDescription vm) {
@@ -145,13 +151,12 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
     vm.served()
         .forEach(
             each -> others.add(new ExcludedDisk(each.device(), each.source(), each.writable())));
-    vm.nonFileDisks()
-        .forEach(
-            each -> others.add(new ExcludedDisk(each.device(), each.source(), each.writable())));
+    vm.nonFileDisks().forEach(each -> others.add(each.excluded()));
     others.removeIf(each -> mirrors.containsKey(each.device()));
     others.replaceAll(each ->
         excluded.contains(each.device())
             ? new ExcludedDisk(each.device(), Mirrors.EXCLUDED, each.writable())
+                .withKind(Kind.EXCLUDED)
             : each);
     return new Machine(
         entry.name(),

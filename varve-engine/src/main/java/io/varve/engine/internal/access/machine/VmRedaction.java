@@ -30,7 +30,11 @@ public final class VmRedaction {
         vm.excluded().stream()
             .map(disk ->
                 new ExcludedDisk(
-                    disk.device(), HiddenPools.PLACEHOLDER, disk.writable(), disk.attached()))
+                    disk.device(),
+                    HiddenPools.PLACEHOLDER,
+                    disk.writable(),
+                    disk.attached(),
+                    disk.kind()))
             .toList();
     // The address of a VM without a hypervisor lists its disks.
     boolean listsOthers =

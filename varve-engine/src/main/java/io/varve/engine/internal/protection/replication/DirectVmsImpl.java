@@ -81,7 +81,7 @@ public record DirectVmsImpl(
   @Override
   public boolean hasAgent(String vm) throws IOException {
     try (VmSession session = mirrors.connector().hypervisor(vm)) {
-      return session.vm().backup().hasAgent();
+      return session.vm().hasAgent();
     }
   }
 

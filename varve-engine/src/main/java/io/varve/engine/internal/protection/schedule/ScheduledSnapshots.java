@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.schedule;
 
-import io.varve.engine.AlreadyExistsException;
-import io.varve.engine.BusyException;
-import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -11,6 +8,7 @@ import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
+import io.varve.engine.internal.access.machine.OptionalFreeze;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.store.journal.Args;
@@ -23,6 +21,8 @@ import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.EventSubject;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -32,6 +32,7 @@ import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.view.VmSchedules;
+import io.varve.image.words.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -262,26 +263,15 @@ final class ScheduledSnapshots {
         wantsQuiesce(all)
             && members.values().stream()
                 .anyMatch(batch -> Objects.requireNonNull(batch.vm()).status() == VmStatus.RUNNING);
-    VmGroups.Outcome outcome;
-    String why = "its file systems were not frozen";
-    try {
-      outcome = take.apply(new VmSnapshotSpec(quiesce, false, freezeTimeout(all)));
-    } catch (AlreadyExistsException | BusyException | CancelledException e) {
-      throw e;
-    } catch (VarveException e) {
-      if (!quiesce) {
-        throw e;
-      }
-      why = e.reason();
-      outcome = take.apply(VmSnapshotSpec.PLAIN);
-    }
-    for (VmSnapshotOutcome member : outcome.members()) {
+    OptionalFreeze.Result<VmGroups.Outcome> result =
+        OptionalFreeze.attempt(new VmSnapshotSpec(quiesce, false, freezeTimeout(all)), take);
+    for (VmSnapshotOutcome member : result.taken().members()) {
       Batch batch = Objects.requireNonNull(members.get(member.vm()));
       if (quiesce && member.reached() == Consistency.CRASH) {
         events.failed(
             batch.subject(),
             "not-quiesced",
-            "@%s is only crash-consistent: %s".formatted(name, why),
+            "@%s is only crash-consistent: %s".formatted(name, result.reason()),
             "Check the guest agents of " + String.join(", ", members.keySet()));
       }
       reportNotes(batch, member);
@@ -290,7 +280,8 @@ final class ScheduledSnapshots {
     }
   }
 
-  /// The disks are snapshotted even if the VM's firmware state cannot be saved.
+  /// The disks in pools are snapshotted even if the VM has others, or if its firmware state cannot
+  /// be saved. A refusal would end their protection too.
   private void reportIncomplete(Batch batch) {
     VmView vm = batch.vm();
     if (vm != null) {
@@ -299,7 +290,25 @@ final class ScheduledSnapshots {
           .incomplete(vm.name(), batch.disks.getFirst())
           .ifPresent(
               why -> events.failed(batch.subject(), "incomplete-state", why.reason(), why.cure()));
+      if (batch.units.stream()
+          .anyMatch(unit -> unit.is(ScheduleSubject.Kind.VM) && !unit.mirrors())) {
+        vm.excluded().stream()
+            .filter(ExcludedDisk::isUncovered)
+            .forEach(disk -> reportUncovered(batch, vm, disk));
+      }
     }
+  }
+
+  private void reportUncovered(Batch batch, VmView vm, ExcludedDisk disk) {
+    events.failed(
+        batch.subject(),
+        FailureCause.of(FailureCause.Step.UNCOVERED_DISK).at(disk.device()),
+        "its snapshots lack the disk %s, which is in no pool".formatted(disk.device()),
+        "Add it to the pool: varve vm protect %s --pool %s. Or leave it out: varve vm protect %1$s --exclude %s"
+            .formatted(
+                vm.name(),
+                batch.disks.getFirst().poolDir().row().name(),
+                ShellWord.of(disk.device())));
   }
 
   private boolean isEdited(Batch batch) {
@@ -400,46 +409,26 @@ final class ScheduledSnapshots {
 
   private void takeVm(Batch batch, VmView vm, Set<DiskAddress> excluded, PendingRemark remark) {
     boolean quiesce = wantsQuiesce(batch) && vm.status() == VmStatus.RUNNING;
-    VmSnapshotOutcome outcome;
-    try {
-      outcome =
-          services
-              .vmSnapshotter()
-              .take(
-                  vm.name(),
-                  batch.name,
-                  new VmSnapshotSpec(quiesce, false, freezeTimeout(batch)),
-                  excluded,
-                  remark);
-      if (quiesce && outcome.reached() == Consistency.CRASH) {
-        events.failed(
-            batch.subject(),
-            "not-quiesced",
-            "@%s is only crash-consistent, the guest's file systems were not frozen when it was taken"
-                .formatted(batch.name),
-            ("Windows ends a freeze after ten seconds. Check the guest agent, and retry when the"
-                    + " host is less busy: varve vm snapshot %s@%s-quiesced --quiesce")
-                .formatted(vm.name(), batch.name));
-      }
-    } catch (AlreadyExistsException | BusyException | CancelledException e) {
-      throw e;
-    } catch (VarveException e) {
-      if (!quiesce || (e.code() == ProblemCode.NO_SPACE && batch.units.getFirst().mirrors())) {
-        throw e;
-      }
-      // A crash-consistent snapshot is better than none.
-      outcome =
-          services
-              .vmSnapshotter()
-              .take(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded, remark);
+    OptionalFreeze.Result<VmSnapshotOutcome> result =
+        OptionalFreeze.attempt(
+            new VmSnapshotSpec(quiesce, false, freezeTimeout(batch)),
+            spec -> services.vmSnapshotter().take(vm.name(), batch.name, spec, excluded, remark));
+    VarveException failure = result.failure();
+    if (quiesce && (failure != null || result.taken().reached() == Consistency.CRASH)) {
       events.failed(
           batch.subject(),
           "not-quiesced",
-          "@%s is only crash-consistent, the guest was not quiesced: %s"
-              .formatted(batch.name, e.reason()),
-          e.cure());
+          failure != null
+              ? OptionalFreeze.notQuiesced("@" + batch.name, failure.reason())
+              : "@%s is only crash-consistent, the guest's file systems were not frozen when it was taken"
+                  .formatted(batch.name),
+          failure != null
+              ? failure.cure()
+              : ("Windows ends a freeze after ten seconds. Check the guest agent, and retry when"
+                      + " the host is less busy: varve vm snapshot %s@%s-quiesced --quiesce")
+                  .formatted(vm.name(), batch.name));
     }
-    reportNotes(batch, outcome);
+    reportNotes(batch, result.taken());
   }
 
   private void reportNotes(Batch batch, VmSnapshotOutcome outcome) {

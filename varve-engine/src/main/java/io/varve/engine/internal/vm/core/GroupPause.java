@@ -26,6 +26,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +44,7 @@ final class GroupPause implements Closeable {
     private boolean paused;
     private @Nullable Freeze freeze;
     private int frozen;
+    private @Nullable String freezeFailure;
     private final List<String> troubles = new ArrayList<>();
 
     private Guest(String vm, String address, GuestMarker marker) {
@@ -50,10 +52,31 @@ final class GroupPause implements Closeable {
       this.address = address;
       this.marker = marker;
     }
+
+    /// For a caller that freezes the guest itself. Unless [#markThawed] follows, the guest is
+    /// thawed when the pause is closed.
+    void markFrozen() throws IOException {
+      marker.set(address, EnumSet.of(Duty.THAW));
+    }
+
+    void markThawed() throws IOException {
+      marker.clear();
+    }
+
+    /// Why its optional freeze has failed.
+    Optional<String> freezeFailure() {
+      return Optional.ofNullable(freezeFailure);
+    }
   }
 
   /// A guest with the connection to its hypervisor, and what it does during the pause.
-  record Part(Guest guest, RunningVm hypervisor, TakeLiveSnapshot.PreparedSwitch disks) {}
+  ///
+  /// @param spec has the mode of quiescing for this guest
+  record Part(
+      Guest guest,
+      RunningVm hypervisor,
+      VmSnapshotSpec spec,
+      TakeLiveSnapshot.PreparedSwitch disks) {}
 
   /// @param switches one for each part
   record Result(List<SwitchOutcome> switches, Duration pause) {}
@@ -102,21 +125,19 @@ final class GroupPause implements Closeable {
 
   /// Freezes all guests, pauses all, and switches them concurrently. A guest resumes as soon as it
   /// has switched: the others are still paused, so their snapshots cannot depend on it.
-  Result switchAll(List<Part> parts, VmSnapshotSpec spec) throws IOException {
+  ///
+  /// @param optional a guest whose freeze fails is snapshotted without it
+  Result switchAll(List<Part> parts, boolean optional) throws IOException {
     Map<Guest, SwitchOutcome> switched = new ConcurrentHashMap<>();
     Duration pause;
     try (Closeable _ = () -> each(parts, null, GroupPause::release)) {
       for (Part part : parts) {
-        naming(part, () -> mark(part.guest, part.hypervisor, spec.quiesce()));
+        naming(part, () -> mark(part, optional));
       }
-      if (spec.quiesce()) {
-        Duration timeout =
-            Objects.requireNonNullElse(spec.freezeTimeout(), VmSnapshotSpec.DEFAULT_FREEZE_TIMEOUT);
-        each(
-            parts,
-            "freeze",
-            part -> part.guest.frozen = Objects.requireNonNull(part.guest.freeze).begin(timeout));
-      }
+      each(
+          parts.stream().filter(part -> part.guest.freeze != null).toList(),
+          "freeze",
+          part -> freeze(part, optional));
       long start = System.nanoTime();
       each(parts, "pause", part -> suspend(part.guest, part.hypervisor));
       each(
@@ -144,14 +165,37 @@ final class GroupPause implements Closeable {
         outcomes, guests.stream().anyMatch(each -> each.running) ? pause : Duration.ZERO);
   }
 
-  private static void mark(Guest guest, RunningVm hypervisor, boolean quiesce) throws IOException {
-    guest.running = hypervisor.state() == VmState.RUNNING;
-    if (quiesce) {
-      guest.freeze = hypervisor.freeze();
+  private static void mark(Part part, boolean optional) throws IOException {
+    Guest guest = part.guest;
+    guest.running = part.hypervisor.state() == VmState.RUNNING;
+    if (part.spec.quiesce()) {
+      tolerating(optional, guest, () -> guest.freeze = part.hypervisor.freeze());
     }
     if (guest.running) {
       guest.marker.set(
-          guest.address, quiesce ? EnumSet.of(Duty.RESUME, Duty.THAW) : EnumSet.of(Duty.RESUME));
+          guest.address,
+          guest.freeze != null ? EnumSet.of(Duty.RESUME, Duty.THAW) : EnumSet.of(Duty.RESUME));
+    }
+  }
+
+  private static void freeze(Part part, boolean optional) throws IOException {
+    Guest guest = part.guest;
+    Duration timeout =
+        Objects.requireNonNullElse(
+            part.spec.freezeTimeout(), VmSnapshotSpec.DEFAULT_FREEZE_TIMEOUT);
+    tolerating(
+        optional, guest, () -> guest.frozen = Objects.requireNonNull(guest.freeze).begin(timeout));
+  }
+
+  private static void tolerating(boolean optional, Guest guest, Together.Work freeze)
+      throws IOException {
+    try {
+      freeze.run();
+    } catch (VmException e) {
+      if (!optional) {
+        throw e;
+      }
+      guest.freezeFailure = e.getMessage();
     }
   }
 

@@ -25,7 +25,9 @@ import java.util.TreeMap;
 /// contains nothing but the switches, and a VM that is off keeps its images locked throughout.
 final class GroupRound {
   /// @param disks as they are now that they are locked
-  record Member(Machine machine, List<ResolvedDisk> disks, PendingRemark remark) {}
+  /// @param spec has the mode of quiescing for its guest
+  record Member(
+      Machine machine, List<ResolvedDisk> disks, VmSnapshotSpec spec, PendingRemark remark) {}
 
   private final VmSnapshotter snapshotter;
   private final List<Member> members;
@@ -56,7 +58,7 @@ final class GroupRound {
 
   private void takeFrom(int index) throws IOException {
     if (index == members.size()) {
-      result = pause.switchAll(parts, spec);
+      result = pause.switchAll(parts, !spec.quiesce());
       return;
     }
     Member member = members.get(index);
@@ -97,22 +99,25 @@ final class GroupRound {
       VmSession writer = server == null ? guest : server;
       connector.catalog().paths().recordFiles(vm, guest.vm().files());
       GroupPause.Guest held = pause.add(machine, guest.vm());
-      return snapshotter
-          .takeLive()
-          .takeInGroup(
-              guest,
-              snapshotter.live(machine, guest, files),
-              writer,
-              snapshotter.live(machine, writer, served),
-              name,
-              spec,
-              member.remark,
-              own -> {
-                int position = parts.size();
-                parts.add(new GroupPause.Part(held, guest.vm(), own));
-                takeFrom(index + 1);
-                return result.switches().get(position);
-              });
+      SwitchOutcome outcome =
+          snapshotter
+              .takeLive()
+              .takeInGroup(
+                  guest,
+                  snapshotter.live(machine, guest, files),
+                  writer,
+                  snapshotter.live(machine, writer, served),
+                  name,
+                  member.spec,
+                  member.remark,
+                  own -> {
+                    int position = parts.size();
+                    parts.add(new GroupPause.Part(held, guest.vm(), member.spec, own));
+                    takeFrom(index + 1);
+                    return result.switches().get(position);
+                  });
+      held.freezeFailure().ifPresent(why -> snapshotter.warnNotQuiesced(vm, name, why));
+      return outcome;
     }
   }
 }

@@ -196,7 +196,7 @@ public record VmClones(
     CloneOriginal original = expected;
     if (batch.taken()) {
       operation.step("snapshot");
-      snapshotter.take(batch.vm(), batch.snapshot(), VmSnapshotSpec.PLAIN);
+      snapshotter.take(batch.vm(), batch.snapshot(), VmSnapshotSpec.AUTO);
       // Only a pull finds the disks that were attached, removed or renamed since the last one.
       if (expected.entry().isMirrored()) {
         original = originals().find(batch.vm(), batch.snapshot(), setup.seeds() != null);

@@ -14,12 +14,12 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
-import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.SnapshotCoverage;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
@@ -28,6 +28,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -89,6 +90,7 @@ public final class VmGroupsImpl implements VmGroups {
               machines.set(i, vms.disks().of(names.get(i)));
             }
           }
+          select(machines, spec);
           RemarkRow.Group group = new RemarkRow.Group(context.newId(), names);
           List<Outcome> outcome = new ArrayList<>();
           operation.run(
@@ -100,6 +102,16 @@ public final class VmGroupsImpl implements VmGroups {
                       lockAndTake(machines, name, spec, vm -> remarks.apply(vm).in(group))));
           return outcome.getFirst();
         }));
+  }
+
+  /// Removes the disks that the snapshot leaves out from each VM.
+  private static void select(List<Machine> machines, VmSnapshotSpec spec) {
+    Set<String> except = spec.allExcept();
+    if (except != null) {
+      SnapshotCoverage.requireDevices(
+          except, machines.stream().flatMap(each -> SnapshotScope.devices(each).stream()).toList());
+      machines.replaceAll(machine -> SnapshotScope.select(machine, except));
+    }
   }
 
   private Outcome lockAndTake(
@@ -119,7 +131,9 @@ public final class VmGroupsImpl implements VmGroups {
                 PendingRemark remark = remarks.apply(machine.name());
                 snapshotter.check(
                     machine, own, name, spec.withKind(SnapshotKindChoice.STORAGE), remark);
-                members.add(new GroupRound.Member(machine, own, remark));
+                members.add(
+                    new GroupRound.Member(
+                        machine, own, snapshotter.resolveQuiescing(machine, name, spec), remark));
               }
               try (GroupPause pause = new GroupPause(context)) {
                 return new GroupRound(snapshotter, members, name, spec, pause).run();
@@ -194,14 +208,9 @@ public final class VmGroupsImpl implements VmGroups {
             "Leave it out, or take a snapshot of each VM.");
       }
     }
-    if (!machine.excluded().isEmpty() && !spec.force() && !unattended) {
-      throw refusal(
-          name,
-          "it writes to disks outside the pools: "
-              + machine.excluded().stream()
-                  .map(ExcludedDisk::label)
-                  .collect(Collectors.joining(", ")),
-          "Move them into a pool, or leave them out with: varve vm snapshot VMS@NAME --force");
+    if (!spec.force() && !unattended) {
+      SnapshotCoverage.requireComplete(
+          name, machine.unmanaged(), Objects.requireNonNullElse(spec.allExcept(), Set.of()));
     }
     if (spec.quiesce() && machine.saved() != null) {
       throw refusal(

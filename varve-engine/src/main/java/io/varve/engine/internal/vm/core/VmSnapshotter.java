@@ -12,6 +12,7 @@ import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.LiveDisk;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.MachineDisk;
+import io.varve.engine.internal.access.machine.OptionalFreeze;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
@@ -40,7 +41,9 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmSnapshotSpec.Quiescing;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.SnapshotCoverage;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.SwitchOutcome;
 import java.io.IOException;
@@ -75,9 +78,62 @@ public record VmSnapshotter(
       Set<DiskAddress> excluded,
       PendingRemark remark) {
     Names.check("snapshot", snapshot);
+    Machine found = resolve(name);
+    if (spec.quiescing() != Quiescing.AUTO) {
+      return take(found, snapshot, spec, excluded, remark, false);
+    }
+    VmSnapshotSpec first = Problems.guard(() -> resolveQuiescing(found, snapshot, spec));
+    OptionalFreeze.Result<VmSnapshotOutcome> result =
+        OptionalFreeze.attempt(
+            first,
+            each ->
+                take(
+                    each.equals(first) ? found : resolve(name),
+                    snapshot,
+                    each,
+                    excluded,
+                    remark,
+                    each.quiesce()));
+    if (result.failure() != null) {
+      warnNotQuiesced(name, snapshot, result.reason());
+    }
+    return result.taken();
+  }
+
+  private Machine resolve(String name) {
+    return Problems.guard(() -> disks.of(name));
+  }
+
+  /// See [OptionalFreeze#resolve].
+  VmSnapshotSpec resolveQuiescing(Machine machine, String snapshot, VmSnapshotSpec spec)
+      throws IOException {
+    if (spec.quiescing() != Quiescing.AUTO) {
+      return spec;
+    }
+    if (!machine.runs() || !connector.catalog().require(machine.name()).hasHypervisor()) {
+      return OptionalFreeze.without(spec);
+    }
+    try (VmSession guest = connector.hypervisor(machine.name())) {
+      return OptionalFreeze.resolve(
+          spec, guest.vm(), why -> warnNotQuiesced(machine.name(), snapshot, why));
+    }
+  }
+
+  void warnNotQuiesced(String vm, String snapshot, String reason) {
+    context.config().progress().warning(OptionalFreeze.notQuiesced(vm + "@" + snapshot, reason));
+  }
+
+  /// @param watched see [#takeWatched]
+  private VmSnapshotOutcome take(
+      Machine first,
+      String snapshot,
+      VmSnapshotSpec spec,
+      Set<DiskAddress> excluded,
+      PendingRemark remark,
+      boolean watched) {
+    String name = first.name();
     return Problems.guard(() ->
         EngineCall.withCachedRows(() -> {
-          Machine first = disks.of(name);
           Machine machine = beforeSnapshot.prepare(first.found()) ? disks.of(name) : first;
           VmSnapshotOutcome outcome =
               new FirmwareGuard(context, connector, name)
@@ -85,12 +141,34 @@ public record VmSnapshotter(
                       machine,
                       spec,
                       remark,
-                      () -> takeAll(machine, snapshot, spec, excluded, remark));
+                      () -> takeAll(machine, snapshot, spec, excluded, remark, watched));
           if (spec.memory()) {
             watchLayers(machine, outcome.name());
           }
           return outcome;
         }));
+  }
+
+  /// The VM as far as the snapshot covers it. A snapshot of mirrors is a pull, which covers all
+  /// disks that the VM's own settings do not exclude.
+  private Machine select(Machine machine, VmSnapshotSpec spec) throws IOException {
+    Set<String> except = spec.allExcept();
+    if (except == null) {
+      return machine;
+    }
+    RegisteredVm entry = connector.catalog().require(machine.name());
+    if (entry.isMirrored()) {
+      if (!except.isEmpty()) {
+        entry.requireOwned("take a snapshot of only some of them");
+      }
+      return machine;
+    }
+    SnapshotCoverage.requireDevices(except, SnapshotScope.devices(machine));
+    if (!(spec.memory()
+        && machine.runs())) { // With memory, no exclusion helps: see Machine.requireForMemory.
+      SnapshotCoverage.requireComplete(machine.name(), machine.unmanaged(), except);
+    }
+    return SnapshotScope.select(machine, except);
   }
 
   private void watchLayers(Machine machine, String snapshot) throws IOException {
@@ -103,12 +181,14 @@ public record VmSnapshotter(
   }
 
   private VmSnapshotOutcome takeAll(
-      Machine machine,
+      Machine whole,
       String snapshot,
       VmSnapshotSpec spec,
       Set<DiskAddress> excluded,
-      PendingRemark remark)
+      PendingRemark remark,
+      boolean watched)
       throws IOException {
+    Machine machine = select(whole, spec);
     String name = machine.name();
     List<DiskAddress> included =
         machine.addresses().stream().filter(disk -> !excluded.contains(disk)).toList();
@@ -156,11 +236,13 @@ public record VmSnapshotter(
     }
     if (machine.runs() && spec.memory()) {
       machine.requireForMemory(
-          "Move those disks into a pool (varve disk adopt, import or register), or %somit --memory."
-              .formatted(
-                  machine.defined() && kinds().areCompute(machine.found())
-                      ? "shut the VM down and "
-                      : ""));
+          machine.disks().size() < whole.disks().size()
+              ? "Exclude no disk and remove each snapshot='no', or omit --memory."
+              : "Move those disks into a pool (varve disk adopt, import or register), or %somit --memory."
+                  .formatted(
+                      machine.defined() && kinds().areCompute(machine.found())
+                          ? "shut the VM down and "
+                          : ""));
     }
     return operations.onDisks(
         included,
@@ -175,7 +257,9 @@ public record VmSnapshotter(
 
           SwitchOutcome outcome =
               machine.runs()
-                  ? takeRunning(machine, found, snapshot, spec, remark)
+                  ? watched
+                      ? takeWatched(machine, found, snapshot, spec, remark)
+                      : takeRunning(machine, found, snapshot, spec, remark)
                   : takeOffline(name, found, snapshot, machine.atRest(), remark, () -> {});
           return outcome(name, found, snapshot, machine, outcome);
         });
@@ -225,6 +309,32 @@ public record VmSnapshotter(
         Duration.ZERO,
         pulled.notes(),
         left);
+  }
+
+  /// Nobody has asked for this freeze, so a watchdog thaws the guest if this process dies, or if
+  /// the guest freezes only after the timeout. For served disks, their server does that.
+  private SwitchOutcome takeWatched(
+      Machine machine,
+      List<ResolvedDisk> found,
+      String snapshot,
+      VmSnapshotSpec spec,
+      PendingRemark remark)
+      throws IOException {
+    if (!machine.writtenBy(MachineDisk.Writer.SERVER, found).isEmpty()) {
+      return takeRunning(machine, found, snapshot, spec, remark);
+    }
+    try (GroupPause watchdog = new GroupPause(context)) {
+      GroupPause.Guest guest;
+      try (VmSession session = connector.hypervisor(machine.name())) {
+        guest = watchdog.add(machine, session.vm());
+      }
+      guest.markFrozen();
+      SwitchOutcome outcome = takeRunning(machine, found, snapshot, spec, remark);
+      if (outcome.troubles().isEmpty()) {
+        guest.markThawed();
+      }
+      return outcome;
+    }
   }
 
   /// Groups the disks by writer. A VM's address leads to the server only if that writes them all.

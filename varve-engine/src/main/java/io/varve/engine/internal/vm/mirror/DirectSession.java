@@ -4,6 +4,7 @@ package io.varve.engine.internal.vm.mirror;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.access.machine.OptionalFreeze;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmFirmware;
 import io.varve.engine.internal.access.machine.VmSession;
@@ -35,6 +36,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -133,7 +135,13 @@ public final class DirectSession implements DirectVms.Session {
 
   @Override
   public boolean hasAgent() throws IOException {
-    return session.vm().backup().hasAgent();
+    return session.vm().hasAgent();
+  }
+
+  @Override
+  public VmSnapshotSpec resolveQuiescing(VmSnapshotSpec spec, Consumer<String> skipped)
+      throws IOException {
+    return OptionalFreeze.resolve(spec, session.vm(), skipped);
   }
 
   @Override

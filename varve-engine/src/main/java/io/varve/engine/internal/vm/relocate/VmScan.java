@@ -77,6 +77,7 @@ public final class VmScan implements Closeable {
   private final List<ForeignMemory> memories = new ArrayList<>();
   private boolean running;
   private long instant;
+  private Set<String> marked = Set.of();
 
   public VmScan(Context context, PoolDirectory poolDir, VmAdoptSpec spec) {
     this.context = context;
@@ -101,6 +102,7 @@ public final class VmScan implements Closeable {
     running = session.vm().state() != VmState.OFF;
     List<VmStorage.Drive> drives = storage.drives();
     requireDevices(session, drives);
+    marked = session.vm().describe().noSnapshot();
     ForeignSnapshots foreign = new ForeignSnapshots(storage.snapshots());
     Map<Path, String> readers = new LinkedHashMap<>();
     storage.filesOfOtherVms().forEach((file, vm) -> readers.put(file, "VM '" + vm + "'"));
@@ -111,6 +113,8 @@ public final class VmScan implements Closeable {
       }
     }
     addOtherDevices(session);
+    excluded.replaceAll(
+        disk -> marked.contains(disk.device()) ? disk.withKind(ExcludedDisk.Kind.MARKED) : disk);
     if (snapshotNames.isEmpty() && trees.isEmpty()) {
       throw nothingToAdopt(session.name());
     }
@@ -158,6 +162,8 @@ public final class VmScan implements Closeable {
     String obstacle = drive.obstacle();
     if (spec.exclude().contains(disk.device())) {
       obstacle = "excluded";
+    } else if (obstacle == null && marked.contains(disk.device())) {
+      obstacle = "marked snapshot='no'";
     } else if (obstacle == null && drive.encrypted()) {
       throw SourceTree.encrypted(drive);
     } else if (obstacle == null && !SourceTree.isSupported(drive.format())) {
@@ -171,7 +177,7 @@ public final class VmScan implements Closeable {
 
   private void addOtherDevices(VmSession session) throws VmException {
     for (NonFileDisk disk : session.vm().nonFileDisks()) {
-      excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
+      excluded.add(disk.excluded());
     }
     for (ServedDisk disk : session.vm().served()) {
       excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
@@ -195,8 +201,10 @@ public final class VmScan implements Closeable {
         ProblemCode.IMPORT_REFUSED,
         "VM '%s' has no disk that can be adopted%s"
             .formatted(vm, devices.isEmpty() ? "" : ": " + devices),
-        "Varve adopts writable qcow2 and raw disks on local files and block devices. For other"
-            + " images, see 'varve disk import --help'.");
+        marked.isEmpty()
+            ? "Varve adopts writable qcow2 and raw disks on local files and block devices. For"
+                + " other images, see 'varve disk import --help'."
+            : "Remove snapshot='no' from a disk with virsh edit.");
   }
 
   /// The files of a device that other VMs, other devices or other overlays read.

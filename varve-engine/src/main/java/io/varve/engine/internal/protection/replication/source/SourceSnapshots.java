@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication.source;
 
-import io.varve.engine.AlreadyExistsException;
-import io.varve.engine.BusyException;
-import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.access.machine.OptionalFreeze;
 import io.varve.engine.internal.disk.integrity.AcceptedChange;
 import io.varve.engine.internal.disk.integrity.OutsideChanges;
 import io.varve.engine.internal.protection.schedule.EngineServices;
@@ -455,27 +452,16 @@ public final class SourceSnapshots {
             .filter(Objects::nonNull)
             .max(Duration::compareTo)
             .orElse(null);
-    VmSnapshotOutcome outcome;
-    String why = "the guest's file systems were not frozen";
-    try {
-      outcome = take.apply(new VmSnapshotSpec(true, false, timeout));
-    } catch (AlreadyExistsException | BusyException | CancelledException e) {
-      throw e;
-    } catch (VarveException e) {
-      if (e.code() == ProblemCode.NO_SPACE) {
-        throw e;
-      }
-      why = e.reason();
-      outcome = take.apply(VmSnapshotSpec.PLAIN);
+    OptionalFreeze.Result<VmSnapshotOutcome> result =
+        OptionalFreeze.attempt(new VmSnapshotSpec(true, false, timeout), take);
+    if (result.taken().reached() == Consistency.CRASH) {
+      warnings.add(notQuiesced(name, result.reason()));
     }
-    if (outcome.reached() == Consistency.CRASH) {
-      warnings.add(notQuiesced(name, why));
-    }
-    return outcome;
+    return result.taken();
   }
 
   private static String notQuiesced(String name, String why) {
-    return "@%s is only crash-consistent, the guest was not quiesced: %s".formatted(name, why);
+    return OptionalFreeze.notQuiesced("@" + name, why);
   }
 
   private boolean isAtRest() throws IOException {
