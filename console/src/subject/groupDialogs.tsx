@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Checkbox, Stack, TextInput } from "@mantine/core";
+import { Stack, TextInput } from "@mantine/core";
 import { api, result } from "../api/client";
 import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
 import { ProtectionPlan, protectionNotice } from "../protection/report";
-import { QUIESCE } from "../protection/settings";
 import { ActionDialog } from "../ui/ActionDialog";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { usePlan } from "../ui/plan";
-import { useFlag, useText } from "../ui/state";
+import { useText } from "../ui/state";
 import { Note, Warnings } from "../ui/states";
 import { useGrace } from "./DeleteDialog";
 import { DeletePreview } from "./DeletePreview";

@@ -8,6 +8,7 @@ import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectVmGroup;
 import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
 import io.varve.api.protection.ShowPolicy;
@@ -544,6 +545,12 @@ final class VmProtect extends Action {
     }
     if (!report.done()) {
       return "plan";
+    }
+    if (!ended
+        && report.ok()
+        && report.steps().stream().allMatch(step -> step.part() == ProtectionPart.DISKS)) {
+      // Such a request does not start a protection.
+      return "disks updated";
     }
     return ended
         ? "no longer protected"

@@ -282,6 +282,8 @@ class LibvirtInventoryIT {
   void aMarkInTheStoredDefinitionAppliesToARunningDomain() throws IOException {
     define("web", bed.diskXml("web", "vda") + bed.diskXml("data", "vdb"));
     bed.start("web");
+    cli.ok("vm", "snapshot", "web@system", "--exclude", "vdb");
+    assertThat(cli.ok("vm", "snapshot", "web@all", "--json").json().get("snapshots")).hasSize(2);
     bed.store(bed.stored("web").replaceFirst("(?s)(.*)<disk ", "$1<disk snapshot='no' "));
     Path data = bed.file("data");
 
@@ -290,6 +292,21 @@ class LibvirtInventoryIT {
     cli.refused(1, "vm", "snapshot", "web@memory", "--memory");
     cli.ok("vm", "clone", "web", "copy");
     assertThat(bed.stored("copy")).contains("vdb");
+  }
+
+  @Test
+  void theMarkThatLibvirtGivesEveryVhostUserDiskDoesNotCount() throws IOException {
+    define(
+        "web", bed.diskXml("web", "vda") + bed.diskXml("logs", "vdb") + bed.diskXml("data", "vdc"));
+    bed.store(bed.stored("web").replaceFirst("(?s)(.*)<disk ", "$1<disk snapshot='no' "));
+    try (TypedServer _ = bed.serve("--group", bed.group())) {
+      cli.ok("attach", "p/logs", "--vm", "web", "--vhost", "--yes");
+      cli.ok("attach", "p/data", "--vm", "web", "--vhost", "--yes");
+
+      JsonNode taken = cli.ok("vm", "snapshot", "web@s", "--json").json();
+      assertThat(taken.get("snapshots")).hasSize(2);
+      assertThat(taken.get("excluded").findValuesAsString("device")).containsExactly("vdc");
+    }
   }
 
   @Test

@@ -29,9 +29,15 @@ record DefinedDisk(Element element) {
         && !element.getAttribute("device").equals("cdrom");
   }
 
-  /// True if the guest writes to it, and it is to be left out of snapshots.
+  /// True if the guest writes to it, and it is to be left out of snapshots. libvirt marks every
+  /// vhost-user disk, so only the mark from before Varve served it counts.
   boolean isMarkedNoSnapshot() {
-    return writable() && element.getAttribute("snapshot").equals("no");
+    Optional<Element> settings =
+        isVhost()
+            ? served().flatMap(disk -> new SavedDiskSettings(element).find(disk.name()))
+            : Optional.of(element);
+    return writable()
+        && settings.filter(each -> each.getAttribute("snapshot").equals("no")).isPresent();
   }
 
   boolean isRemovable() {
