@@ -94,6 +94,7 @@ class MixedVmIT {
   void bothKindsOfDiskAreSnapshottedAtomically() throws IOException {
     snapshot("plain", VmSnapshotSpec.PLAIN, Consistency.CRASH);
     snapshot("quiet", new VmSnapshotSpec(true, false), Consistency.QUIESCED);
+    snapshot("default", VmSnapshotSpec.AUTO, Consistency.QUIESCED);
 
     assertThatThrownBy(
             () -> bed.verbs.vms().revert("vm", "plain", new VmRevertSpec(null, true, true)))

@@ -225,7 +225,9 @@ class DirectModelIT {
     long last = 0;
     for (int number = 0; number < Integer.getInteger("varve.backups", 3); number++) {
       console.awaitProgress();
-      assertThat(vms.ok("vm snapshot web@s" + number + (number % 2 == 0 ? "" : " --quiesce")))
+      String option = List.of(" --no-quiesce", " --quiesce", "").get(number % 3);
+      assertThat(vms.ok("vm snapshot web@s" + number + option))
+          .contains(number % 3 == 0 ? "crash-consistent" : "quiesced:")
           .doesNotContain("read in full");
       List<Path> images = new ArrayList<>();
       for (byte[] disk : bed.restored("usb", "web", "s" + number)) {

@@ -81,6 +81,9 @@ class LiveVmIT {
         assertThat(varve.vms().snapshot(VM, "frozen", new VmSnapshotSpec(true, false)).reached())
             .isEqualTo(Consistency.QUIESCED);
         guest.awaitProgress();
+        assertThat(varve.vms().snapshot(VM, "default", VmSnapshotSpec.AUTO).reached())
+            .isEqualTo(Consistency.QUIESCED);
+        guest.awaitProgress();
       }
       for (var disk : List.of(LiveRounds.A, LiveRounds.B)) {
         Path cut = raw(varve.snapshots().show(disk.at("cut")).file());
