@@ -20,6 +20,11 @@ export function vmSnapshot({ vm }: Subject, name: string | null) {
   return vm?.snapshots.find((each) => each.name === name);
 }
 
+/** The VM's snapshot that a disk's snapshot is part of. One of the same name may be unrelated. */
+export function vmSnapshotOf({ vm }: Subject, { snapshotId }: { snapshotId: string | null }) {
+  return vm?.snapshots.find((each) => Object.values(each.snapshotIds).includes(snapshotId ?? ""));
+}
+
 /** The disks that an action on a snapshot covers. */
 export function disksWith(subject: Subject, name: string): string[] {
   const snapshot = vmSnapshot(subject, name);

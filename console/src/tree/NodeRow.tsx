@@ -6,7 +6,7 @@ import { Link } from "wouter";
 import { diskUrl } from "../api/address";
 import type { Schemas } from "../api/client";
 import { span, stateTime, timestamp } from "../format/units";
-import { type Subject, vmSnapshot } from "../subject/subject";
+import { type Subject, vmSnapshotOf } from "../subject/subject";
 import { ConsistencyTag } from "../subject/tags";
 import { type Part, undeleteSnapshots } from "../subject/undo";
 import { ActionButton } from "../ui/ActionButton";
@@ -81,7 +81,7 @@ function Heading({ node, subject, onSelect }: Props) {
       >
         {node.name}
       </UnstyledButton>
-      <ConsistencyTag consistency={vmSnapshot(subject, node.name)?.reached} />
+      <ConsistencyTag consistency={vmSnapshotOf(subject, node)?.reached} />
       {node.kind === "compute" && <Tag>compute</Tag>}
       {node.hold && (
         <Tag tone="warn">
@@ -123,7 +123,7 @@ function freedIfDeleted({ node, subject }: Props): number | undefined {
   const layers = node.account?.freedIfDeletedBytes;
   if (layers === null || layers === undefined) return undefined;
   // The memory of a compute snapshot is inside its image.
-  const memory = node.kind === "compute" ? 0 : vmSnapshot(subject, node.name)?.memoryBytes;
+  const memory = node.kind === "compute" ? 0 : vmSnapshotOf(subject, node)?.memoryBytes;
   return layers + (memory ?? 0);
 }
 

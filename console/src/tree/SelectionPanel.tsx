@@ -16,7 +16,7 @@ import { GroupMenu } from "../subject/groupDialogs";
 import { DescribeDialog, HoldDialog, ReleaseDialog, RenameDialog } from "../subject/labelDialogs";
 import { OriginalRevertDialog } from "../subject/OriginalRevertDialog";
 import { RevertDialog } from "../subject/RevertDialog";
-import { type Subject, vmSnapshot } from "../subject/subject";
+import { type Subject, vmSnapshotOf } from "../subject/subject";
 import { CONSISTENCY } from "../subject/tags";
 import { type Part, reference } from "../subject/undo";
 import { ActionButton } from "../ui/ActionButton";
@@ -66,7 +66,7 @@ function SnapshotActions({
 }) {
   const { name, hold } = node;
   const target = withId(name, node.snapshotId);
-  const whole = vmSnapshot(subject, name);
+  const whole = vmSnapshotOf(subject, node);
   const changed =
     Object.keys(whole?.snapshotIds ?? {}).length > parts.length &&
     "It has changed on another disk since you selected it. Clear the selection, and select it again.";
@@ -150,7 +150,7 @@ function SnapshotFacts({
   node: SnapshotNode;
   author: string | undefined;
 }) {
-  const whole = vmSnapshot(subject, node.name);
+  const whole = vmSnapshotOf(subject, node);
   const test = useQuery({
     ...verificationsQuery,
     enabled: Boolean(whole),
