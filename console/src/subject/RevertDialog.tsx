@@ -9,7 +9,6 @@ import { STATIC } from "../api/queries";
 import { command, option } from "../format/command";
 import { place } from "../format/place";
 import { size, span } from "../format/units";
-import { useRoleBlock } from "../shell/session";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
@@ -21,10 +20,15 @@ const VM_REVERT = "/vms/{vm}/snapshots/{snapshot}/revert";
 
 type Preview = Omit<Schemas["RevertPreview"], "snapshot">;
 
-type Options = { restart: boolean; resume: boolean; restoreDefinition: boolean };
+type Options = { restart: boolean; resume: boolean; keepDefinition: boolean };
 
 /** `omitted` has a line for each part of the VM that the revert does not restore. */
-type Prediction = { disks: Preview[]; omitted: string[]; fetchFrom?: string | null };
+type Prediction = {
+  disks: Preview[];
+  omitted: string[];
+  changes: string[];
+  fetchFrom?: string | null;
+};
 
 /** What the revert does. It fails if the revert would be refused. */
 async function preview(
@@ -37,7 +41,7 @@ async function preview(
   if (!vm) {
     const params = { path: snapshotPath(disk, target) };
     const request = api.POST(REVERT, { params, body: { dryRun: true } });
-    return { disks: [await resultWith("discardsChanges", request)], omitted: [] };
+    return { disks: [await resultWith("discardsChanges", request)], omitted: [], changes: [] };
   }
   const body = { dryRun: true, ...options };
   const plan = await resultWith(
@@ -68,10 +72,10 @@ async function preview(
   );
   const omitted = [
     ...plan.excluded.map(({ device, source }) => (device ? `${device} (${source})` : source)),
-    ...plan.definitionChanges.map(({ item, detail }) => `${item}: ${detail}`),
     ...(plan.problem ? [plan.problem] : []),
   ];
-  return { disks, omitted, fetchFrom: plan.fetchFrom };
+  const changes = plan.definitionChanges.map(({ item, detail }) => `${item}: ${detail}`);
+  return { disks, omitted, changes, fetchFrom: plan.fetchFrom };
 }
 
 type Fate = { keep: boolean; discard: boolean };
@@ -118,15 +122,14 @@ export function RevertDialog({ subject, name, target }: Props) {
   const compute = snapshot?.kind === "compute";
   const hasMemory = libvirt && Boolean(snapshot?.memoryBytes) && (running || !compute);
   const [resume, resumeInput] = useFlag(hasMemory);
-  const [restoreDefinition, definitionInput] = useFlag();
-  const notAdmin = useRoleBlock("admin");
+  const [keepDefinition, definitionInput] = useFlag();
   const restart = running && !resume;
   const query = useQuery({
-    queryKey: ["revert-preview", subjectName(subject), target, resume, restoreDefinition],
+    queryKey: ["revert-preview", subjectName(subject), target, resume, keepDefinition],
     gcTime: 0,
     // The preview of a state that the VM lacks lists its destinations.
     ...(vm && !snapshot ? STATIC : {}),
-    queryFn: () => preview(subject, name, target, { restart, resume, restoreDefinition }),
+    queryFn: () => preview(subject, name, target, { restart, resume, keepDefinition }),
   });
   const [discard, discardInput] = useFlag();
   const [keepName, keepNameInput] = useText("");
@@ -138,7 +141,7 @@ export function RevertDialog({ subject, name, target }: Props) {
       ? await result(
           longApi.POST(VM_REVERT, {
             params: { path: { vm: vm.name, snapshot: target } },
-            body: { keepAs, discard, restart, resume, restoreDefinition },
+            body: { keepAs, discard, restart, resume, keepDefinition },
           }),
         )
       : await result(
@@ -161,7 +164,7 @@ export function RevertDialog({ subject, name, target }: Props) {
     discard && "--discard",
     restart && "--restart",
     resume && "--resume",
-    restoreDefinition && "--restore-definition",
+    keepDefinition && "--keep-definition",
   );
   return (
     <ActionDialog
@@ -183,6 +186,13 @@ export function RevertDialog({ subject, name, target }: Props) {
       <Loaded query={query}>
         {({ disks }) => <Consequence previews={disks} keep={keep} discard={discard} />}
       </Loaded>
+      {query.data && query.data.changes.length > 0 && (
+        <Note tone="info" title="The VM's definition changes">
+          {query.data.changes.map((line) => (
+            <div key={line}>{line}</div>
+          ))}
+        </Note>
+      )}
       {query.data && query.data.omitted.length > 0 && (
         <Note tone="warn" title="Not restored as in the snapshot">
           {query.data.omitted.map((line) => (
@@ -209,10 +219,10 @@ export function RevertDialog({ subject, name, target }: Props) {
       {hasMemory && (
         <Checkbox label="Resume from the snapshot's memory" name="resume" {...resumeInput} />
       )}
-      {libvirt && !notAdmin && !compute && (
+      {libvirt && (
         <Checkbox
-          label="Also restore the VM's definition"
-          name="restoreDefinition"
+          label="Keep the present hardware and disks"
+          name="keepDefinition"
           {...definitionInput}
         />
       )}

@@ -74,17 +74,18 @@ public interface Vms {
 
   /// Atomically reverts all disks of a VM to a snapshot that they all have, together with its UEFI
   /// variables and TPM state if those were saved. A VM that is off boots from that state next time.
-  /// A running VM is refused unless a restart is requested. On external storage, a running VM
-  /// instead resumes from the snapshot's memory; [VmView#problem()] reports if that failed.
+  /// It gets the snapshot's definition, unless [VmRevertSpec#keepDefinition] is set. A running VM
+  /// is refused unless a restart is requested. On external storage, a running VM instead resumes
+  /// from the snapshot's memory; [VmView#problem()] reports if that failed.
   ///
   /// @throws RefusedException if the VM is running, no restart was requested, and there is no
   ///   memory to resume from
   VmView revert(String name, String snapshot, VmRevertSpec spec);
 
   /// Creates clones of a VM from a snapshot that all its disks have. Each gets clones of the disks
-  /// and a copy of the UEFI variables. If the hypervisor stores definitions, each also gets one
-  /// with a new UUID, MAC addresses and VM generation ID. Disk contents are not changed, so the
-  /// guests have the original's host name, keys and identifiers.
+  /// and a copy of the UEFI variables. If the hypervisor stores definitions, each also gets the
+  /// snapshot's, with a new UUID, MAC addresses and VM generation ID. Disk contents are not
+  /// changed, so the guests have the original's host name, keys and identifiers.
   ///
   /// After a failure, no clone remains. After a crash, the next operation on the original completes
   /// the clones that are already defined or registered, and removes the others.

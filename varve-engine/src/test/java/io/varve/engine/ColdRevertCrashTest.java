@@ -90,6 +90,33 @@ class ColdRevertCrashTest {
     assertThat(outcomes).containsExactly(1, 2);
   }
 
+  @Test
+  void aDetachedDiskReturnsWithTheRevertOrNotAtAll() throws IOException {
+    Set<Integer> outcomes = new TreeSet<>();
+    for (int cut = 0; ; cut++) {
+      try (TestMachine machine = machine(root.resolve("cut-" + cut), Writers.FILES)) {
+        machine.vm.comparesDefinitions = true;
+        machine.vm.shutDown();
+        machine.vm.definedFiles().remove("vdb");
+        machine.vm.start();
+        boolean died =
+            machine.bed.diesAt(cut, revert(machine, new Spec("kept", false, true, false, false)));
+        machine.bed.varve.vms().recover();
+
+        String when = "killed before step " + cut;
+        assertThat(machine.status()).as(when).isEqualTo(VmStatus.RUNNING);
+        int content = machine.content();
+        outcomes.add(content);
+        assertThat(machine.vm.definedFiles().containsKey("vdb")).as(when).isEqualTo(content == 1);
+        assertThat(machine.bed.read(content == 1 ? "b@kept" : "b", 0)).as(when).isEqualTo(2);
+        if (!died) {
+          break;
+        }
+      }
+    }
+    assertThat(outcomes).containsExactly(1, 2);
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"power-off", "revert", "define", "start"})
   void whatTheGuestWroteAfterAKillIsKept(String step) throws IOException {

@@ -87,18 +87,18 @@ class VmBehaviourTableTest {
           FILES  | RUNNING | external | memory     | MEMORY RUNNING 2 []
           FILES  | RUNNING | external | revert     | ok RUNNING 1 []
           FILES  | RUNNING | external | restart    | ok RUNNING 1 [start]
-          FILES  | RUNNING | external | definition | VM_REFUSED RUNNING 2 []
+          FILES  | RUNNING | external | definition | ok RUNNING 1 [power, define, boot]
           FILES  | PAUSED  | external | snapshot   | CRASH PAUSED 2 []
           FILES  | PAUSED  | external | memory     | MEMORY PAUSED 2 []
           FILES  | PAUSED  | external | revert     | ok PAUSED 1 []
           FILES  | PAUSED  | external | restart    | ok PAUSED 1 [start]
-          FILES  | PAUSED  | external | definition | VM_REFUSED PAUSED 2 []
+          FILES  | PAUSED  | external | definition | ok RUNNING 1 [power, define, boot]
           FILES  | OFF     | external | snapshot   | OFF OFF 2 []
           FILES  | OFF     | external | memory     | OFF OFF 2 []
           FILES  | OFF     | external | revert     | ok OFF 1 []
           FILES  | OFF     | external | restart    | ok OFF 1 []
           FILES  | OFF     | external | resume     | VM_REFUSED OFF 2 []
-          FILES  | OFF     | external | definition | VM_REFUSED OFF 2 []
+          FILES  | OFF     | external | definition | ok OFF 1 [define]
           """)
   void behavesAsRecorded(Writers writers, VmStatus state, String pool, String option, String result)
       throws IOException {

@@ -43,7 +43,7 @@ class PendingResetIT {
   private void interruptAt(String command) throws IOException {
     ScriptedGuest.refused = command;
     ServingWriter writer = bed.server.disks().writer();
-    assertThatThrownBy(() -> writer.revert("vm", List.of("p/a"), "s", null))
+    assertThatThrownBy(() -> writer.revert("vm", List.of("p/a"), "s", null, null))
         .hasMessageContaining("does not answer");
   }
 

@@ -7,7 +7,7 @@ import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-@Doc("Reverts the disks of a VM to a snapshot.")
+@Doc("Reverts a VM to a snapshot: its disks, its firmware state and its libvirt definition.")
 @Buildable
 public record RevertVm(
     @Doc("The VM.") String vm,
@@ -20,7 +20,8 @@ public record RevertVm(
     @Doc("Queue the resulting merges and return.") boolean background,
     @Doc("Power a running guest off, and resume it from the snapshot's memory. Needs libvirt.")
         boolean resume,
-    @Doc("Also restore the libvirt definition that was stored with the snapshot.") @AdminOnly
+    @Doc("Fail if the snapshot has no libvirt definition. One that it has is restored anyway.")
+        @AdminOnly
         boolean restoreDefinition,
     @Doc("Keep host paths and devices in a definition from a replica or a shared pool.") @AdminOnly
         boolean trustDefinition,
@@ -37,7 +38,9 @@ public record RevertVm(
     @Doc("With `toOriginal`: leave the disks on these devices as they are.")
         @Nullable List<String> exclude,
     @Doc("With `toOriginal`: accept a snapshot that lacks UEFI variables or TPM state.")
-        boolean allowDamage) {
+        boolean allowDamage,
+    @Doc("Keep the VM's present hardware and disks, instead of those of the snapshot.")
+        boolean keepDefinition) {
   /// Starts a request for a VM that is off.
   public static RevertVmBuilder of(String vm, String snapshot) {
     return RevertVmBuilder.builder().vm(vm).snapshot(snapshot);

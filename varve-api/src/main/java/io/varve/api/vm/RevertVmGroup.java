@@ -18,8 +18,11 @@ public record RevertVmGroup(
     @Doc("Drop the current state. By default it is kept for 24 hours if it has changes.")
         boolean discard,
     @Doc("Queue the resulting merges and return.") boolean background,
-    @Doc("Also restore the libvirt definitions that were stored with the snapshot.") @AdminOnly
+    @Doc("Fail if a snapshot has no libvirt definition. One that it has is restored anyway.")
+        @AdminOnly
         boolean restoreDefinition,
     @Doc("Keep host paths and devices in a definition from a replica or a shared pool.") @AdminOnly
         boolean trustDefinition,
-    @Doc("Where to fetch a snapshot that a VM lacks.") @Nullable String fetchFrom) {}
+    @Doc("Where to fetch a snapshot that a VM lacks.") @Nullable String fetchFrom,
+    @Doc("Keep the present hardware and disks of the VMs, instead of those of the snapshot.")
+        boolean keepDefinition) {}

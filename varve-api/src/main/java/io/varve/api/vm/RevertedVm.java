@@ -26,5 +26,6 @@ public record RevertedVm(
     @Doc("A revert to this snapshot undoes this one; null if there is none.")
         @Nullable String undoSnapshot,
     @Doc("How long the revert took, without its jobs.") long durationMicros,
-    @Doc("What `restoreDefinition` dropped or changed.") List<DefinitionChange> definitionChanges,
+    @Doc("What changed in the definition, and what was not restored.")
+        List<DefinitionChange> definitionChanges,
     @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {}

@@ -21,7 +21,8 @@ public record VmRevertPreview(
     @Doc("Why the current state cannot be kept, so that its changes are lost.")
         @Nullable String undoProblem,
     @Doc("Memory that is copied with the guest paused.") long memoryPauseBytes,
-    @Doc("What `restoreDefinition` would drop or change.") List<DefinitionChange> definitionChanges,
+    @Doc("What would change in the definition, and what would not be restored.")
+        List<DefinitionChange> definitionChanges,
     @Doc("True if changes since the last snapshot would be discarded.") boolean discardsChanges,
     @Doc("The disks that would be reverted.") List<String> disks,
     @Doc("The VM's other writable disks.") List<ExcludedDisk> excluded,

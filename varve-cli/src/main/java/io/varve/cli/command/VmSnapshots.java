@@ -253,7 +253,7 @@ final class VmSnapshots {
       name = "revert",
       aliases = "rollback",
       description = {
-        "Reverts the disks of a VM to a snapshot.",
+        "Reverts a VM to a snapshot: its disks and its hardware.",
         "The current state is kept for 24 hours if it has changes, and the output has the command"
             + " that undoes the revert. A running VM needs --restart or --resume.",
       },
@@ -277,11 +277,12 @@ final class VmSnapshots {
               + " it.")
   @OptionGroup(
       title = "What is reverted",
-      options = {"--restore-definition", "--trust-definition", "--background"},
+      options = {"--keep-definition", "--restore-definition", "--trust-definition", "--background"},
       text =
-          "The UEFI variables and the TPM state are reverted with the disks, and a VM"
-              + " generation ID is renewed. Disks that are not part of the snapshot stay unchanged"
-              + " and are listed. A VM with a managed save is refused.")
+          "The VM gets the snapshot's libvirt definition, UEFI variables and TPM state, and keeps"
+              + " its name and UUID. A disk that was detached since is attached again. A later"
+              + " disk is detached and kept, unless it is excluded or marked snapshot='no'."
+              + " --dry-run lists each difference. A VM with a managed save is refused.")
   @OptionGroup(
       title = "Return to saved memory",
       options = {"--resume"},
@@ -323,9 +324,12 @@ final class VmSnapshots {
     @Option(names = "--resume", description = "continue from the snapshot's memory (libvirt)")
     boolean resume;
 
+    @Option(names = "--keep-definition", description = "keep the VM's present hardware and disks")
+    boolean keepDefinition;
+
     @Option(
         names = "--restore-definition",
-        description = "also restore the libvirt definition of that time")
+        description = "fail if the snapshot has no libvirt definition")
     boolean definition;
 
     @Option(
@@ -384,6 +388,7 @@ final class VmSnapshots {
               .background(session.queuesJobs(background))
               .resume(resume)
               .restoreDefinition(definition)
+              .keepDefinition(keepDefinition)
               .trustDefinition(trust)
               .fetchFrom(fetchFrom)
               .toOriginal(toOriginal)
@@ -418,7 +423,8 @@ final class VmSnapshots {
               session.queuesJobs(background),
               definition,
               trust,
-              fetchFrom);
+              fetchFrom,
+              keepDefinition);
       GroupRevertPreview preview = session.call(VmGroupOperations.PREVIEW_REVERT, request);
       List<String> planned = preview.vms().stream().flatMap(vm -> planned(vm).stream()).toList();
       if (dryRun) {
@@ -517,16 +523,13 @@ final class VmSnapshots {
           " What was written since the last snapshot "
               + RevertText.fate(preview.recoverableSeconds(), preview.undoProblem())
               + ".";
-      long dropped = preview.definitionChanges().size();
       String replaced =
-          " Its libvirt definition is replaced"
-              + (dropped == 0
-                  ? "."
-                  : ", and differs from the stored one in: "
-                      + preview.definitionChanges().stream()
-                          .map(DefinitionChange::item)
-                          .collect(Collectors.joining(", "))
-                      + ".");
+          preview.definitionChanges().isEmpty()
+              ? ""
+              : preview.definitionChanges().stream()
+                  .map(DefinitionChange::item)
+                  .distinct()
+                  .collect(Collectors.joining(", ", " Its definition changes in: ", "."));
       return what
           + " @"
           + preview.snapshot()
@@ -534,14 +537,14 @@ final class VmSnapshots {
           + (preview.fetchFrom() == null || preview.problem() == null
               ? ""
               : " " + preview.problem())
-          + (definition ? replaced : "")
+          + replaced
           + (keeping.keepAs == null ? lost : "");
     }
 
     private List<String> lines(Session session, List<RevertedVm> vms, String snapshot) {
       List<String> lines = new ArrayList<>();
       vms.forEach(vm -> lines.addAll(lines(vm, snapshot)));
-      lines.addAll(RevertText.undoVms(session, vms, definition ? " --restore-definition" : ""));
+      lines.addAll(RevertText.undoVms(session, vms, keepDefinition ? " --keep-definition" : ""));
       return lines;
     }
 

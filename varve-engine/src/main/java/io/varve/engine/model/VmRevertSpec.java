@@ -12,7 +12,9 @@ import org.jspecify.annotations.Nullable;
 /// @param keepAs keep the replaced state permanently, as a snapshot with this name
 /// @param restart restart a running VM from the snapshot; if false, a running VM is refused
 /// @param discard do not keep the replaced state
-public record VmRevertSpec(@Nullable String keepAs, boolean restart, boolean discard) {
+/// @param keepDefinition the VM keeps its present hardware and disks, instead of the snapshot's
+public record VmRevertSpec(
+    @Nullable String keepAs, boolean restart, boolean discard, boolean keepDefinition) {
   public static final VmRevertSpec PLAIN = new VmRevertSpec(null, false);
 
   /// For a VM that is off, and whose present state is not needed.
@@ -27,5 +29,14 @@ public record VmRevertSpec(@Nullable String keepAs, boolean restart, boolean dis
 
   public VmRevertSpec(@Nullable String keepAs, boolean restart) {
     this(keepAs, restart, false);
+  }
+
+  public VmRevertSpec(@Nullable String keepAs, boolean restart, boolean discard) {
+    this(keepAs, restart, discard, false);
+  }
+
+  /// Returns a copy with [#keepDefinition].
+  public VmRevertSpec keepingDefinition() {
+    return new VmRevertSpec(keepAs, restart, discard, true);
   }
 }

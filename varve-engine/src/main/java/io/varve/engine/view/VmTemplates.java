@@ -24,23 +24,29 @@ public interface VmTemplates {
   /// @param needsDefinition refuse an original whose clones Varve could not start
   /// @param pool the pool of the new disks; null for the pools of their originals
   /// @param instant a job flattens each fast clone, and the VM can start meanwhile
+  /// @param restricted see [io.varve.engine.vm.SnapshotDefinition.Trust#RESTRICTED]
   record Setup(
       @Nullable Function<String, byte[]> seeds,
       @Nullable Preparation preparation,
       boolean needsDefinition,
       @Nullable String pool,
-      boolean instant) {
+      boolean instant,
+      boolean restricted) {
     public static final Setup EXACT_COPY = new Setup(null, null, false);
 
     public Setup(
         @Nullable Function<String, byte[]> seeds,
         @Nullable Preparation preparation,
         boolean needsDefinition) {
-      this(seeds, preparation, needsDefinition, null, false);
+      this(seeds, preparation, needsDefinition, null, false, false);
     }
 
     public Setup withStorage(@Nullable String newPool, boolean isInstant) {
-      return new Setup(seeds, preparation, needsDefinition, newPool, isInstant);
+      return new Setup(seeds, preparation, needsDefinition, newPool, isInstant, restricted);
+    }
+
+    public Setup withRestriction(boolean isRestricted) {
+      return new Setup(seeds, preparation, needsDefinition, pool, instant, isRestricted);
     }
   }
 

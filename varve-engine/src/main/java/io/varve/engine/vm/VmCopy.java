@@ -14,15 +14,15 @@ import org.jspecify.annotations.Nullable;
 /// @param left the devices to omit, because their files belong to the original
 /// @param files that belong to it alone, such as `uefi-vars`
 /// @param seed null to keep the original's
-/// @param snapshotDefinition the untrusted definition in the snapshot, which the device names refer
-///   to; null if they are the current ones
+/// @param snapshot the definition that the clone gets, and that the device names refer to; null for
+///   the original's current one
 public record VmCopy(
     String name,
     Map<String, Path> disks,
     Set<String> left,
     List<VmFile> files,
     @Nullable Seed seed,
-    @Nullable String snapshotDefinition) {
+    @Nullable SnapshotDefinition snapshot) {
   /// A NoCloud seed to add as a virtio disk.
   ///
   /// @param replaces the devices that have a seed of the original

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Creates one VM from a stored definition. Each call uses its own connection to the hypervisor.
@@ -73,16 +74,49 @@ public interface VmFactory {
   /// counts for [StoredVm#isSavedToFile]. Idempotent.
   default void supersedeSave() throws VmException {}
 
-  /// Checks that the VM can be started from saved memory. Changes nothing, and the VM may be
-  /// running.
+  /// The drives with a local file in an untrusted definition. Empty unless this driver can give a
+  /// VM that definition.
+  default Optional<List<VmDisk>> drives(String definition) throws VmException {
+    return Optional.empty();
+  }
+
+  /// What [#revert] would change. Changes nothing, and the VM may be running.
   ///
-  /// @param restored what [#define] stores before that start; null if the definition stays
-  /// @param served the disks of `restored` that are then switched to the server
+  /// @throws VmException if [#revert] would refuse
+  default VmReversion.Preview previewRevert(VmReversion next) throws VmException {
+    throw new VmException("Varve cannot restore the definition of this kind of VM", "");
+  }
+
+  /// Gives a VM that is off the definition of a snapshot, and the firmware state that goes with it.
+  /// Idempotent.
+  ///
+  /// @return see [VmReversion.Preview#changes]
+  default List<VmCloneChange> revert(VmReversion next) throws VmException {
+    throw new VmException("Varve cannot restore the definition of this kind of VM", "");
+  }
+
+  /// Checks that the host has the media, networks and devices for the VM's next start. Changes
+  /// nothing, and the VM may be running.
+  ///
+  /// @param next what [#revert] stores before that start; null if the definition stays
+  /// @throws VmException if it lacks one
+  default void checkStart(@Nullable VmReversion next) throws VmException {}
+
+  /// Like [#checkStart], for what a start from saved memory needs in addition.
+  ///
   /// @return a warning for each check that this host cannot run
   /// @throws VmException with the difference if [RunningVm#loadMemory] would refuse
-  default List<String> checkResume(
-      SavedMemory memory, @Nullable NewVm restored, List<GivenDisk> served) throws VmException {
+  default List<String> checkResume(SavedMemory memory, @Nullable VmReversion next)
+      throws VmException {
     return List.of();
+  }
+
+  /// Like [StoredVm#copy], for an original that no longer exists. It needs [VmCopy#snapshot], with
+  /// a definition that [#drives] accepts.
+  ///
+  /// @param dryRun like [StoredVm#previewCopy]
+  default List<VmCloneChange> copy(VmCopy copy, boolean dryRun) throws VmException {
+    throw new VmException("Varve cannot clone this kind of VM without its original", "");
   }
 
   /// Copies the VM's files into place and stores its definition. If it is interrupted before the

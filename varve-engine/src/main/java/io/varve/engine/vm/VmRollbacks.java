@@ -11,23 +11,38 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Reverts a VM, optionally with its memory or its stored definition. Every method may be called
-/// from any thread and throws [io.varve.engine.VarveException].
+/// Reverts a VM, with its definition and optionally its memory. Every method may be called from any
+/// thread and throws [io.varve.engine.VarveException].
 public interface VmRollbacks {
   /// @param keepAs first saves the current state under this name
   /// @param keepUntil when that snapshot expires. Without `keepAs`, the revert chooses a name, and
   ///   keeps the state only if it has changes and can be kept. If both are null, it is discarded
   /// @param resume starts the guest from the snapshot's memory
   /// @param restart boots the guest if it was running
-  /// @param definition replaces the VM's definition with the snapshot's
+  /// @param definition refuses a snapshot without a definition, and stores that even if it equals
+  ///   the VM's
   /// @param trusted skips the allow-list for a definition from a replica or a shared pool
+  /// @param keepDefinition the VM keeps its definition. By default it gets the snapshot's
+  /// @param restricted see [SnapshotDefinition.Trust#RESTRICTED]
   record Spec(
       @Nullable String keepAs,
       @Nullable Instant keepUntil,
       boolean resume,
       boolean restart,
       boolean definition,
-      boolean trusted) {
+      boolean trusted,
+      boolean keepDefinition,
+      boolean restricted) {
+    public Spec(
+        @Nullable String keepAs,
+        @Nullable Instant keepUntil,
+        boolean resume,
+        boolean restart,
+        boolean definition,
+        boolean trusted) {
+      this(keepAs, keepUntil, resume, restart, definition, trusted, false, false);
+    }
+
     /// Keeps the replaced state permanently, or not at all.
     public Spec(
         @Nullable String keepAs,
@@ -47,7 +62,20 @@ public interface VmRollbacks {
     ///
     /// @param name null to keep nothing
     public Spec keeping(@Nullable String name) {
-      return new Spec(name, name == null ? null : keepUntil, resume, restart, definition, trusted);
+      return new Spec(
+          name,
+          name == null ? null : keepUntil,
+          resume,
+          restart,
+          definition,
+          trusted,
+          keepDefinition,
+          restricted);
+    }
+
+    /// Returns a copy with these values of [#keepDefinition] and [#restricted].
+    public Spec withDefinition(boolean keep, boolean restrict) {
+      return new Spec(keepAs, keepUntil, resume, restart, definition, trusted, keep, restrict);
     }
   }
 
@@ -59,16 +87,18 @@ public interface VmRollbacks {
     REFUSED
   }
 
-  /// @param changes how the restored definition differs from the stored one
+  /// @param changes see [VmReversion.Preview#changes]
   record Outcome(VmView vm, Effect effect, List<VmCloneChange> changes, Undo undo) {}
 
   /// @param changes those that [#run] would make to the stored definition
+  /// @param disks the addresses of those that would be reverted
   /// @param excluded the disks that would not be reverted
   /// @param warnings about files that would not be restored
   /// @param refusal what [#run] would throw, if the effect is [Effect#REFUSED]
   record Preview(
       Effect effect,
       List<VmCloneChange> changes,
+      List<String> disks,
       List<ExcludedDisk> excluded,
       List<String> warnings,
       @Nullable VarveException refusal,

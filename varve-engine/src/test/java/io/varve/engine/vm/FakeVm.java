@@ -84,6 +84,9 @@ public final class FakeVm implements AutoCloseable {
   /// The snapshots that its hypervisor has records of.
   public final List<VmStorage.Snapshot> records = new ArrayList<>();
 
+  /// A revert gives it the disks of its snapshot without being asked to.
+  public boolean comparesDefinitions;
+
   /// Its block copies never get in sync.
   public boolean outrunsCopies;
 
@@ -279,6 +282,11 @@ public final class FakeVm implements AutoCloseable {
 
   public void define(String device, Path file) {
     defined.put(device, file);
+  }
+
+  /// The files of its stored definition, by device. The caller may change them.
+  public Map<String, Path> definedFiles() {
+    return defined;
   }
 
   /// False once its definition is deleted.

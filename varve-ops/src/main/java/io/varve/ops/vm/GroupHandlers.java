@@ -86,6 +86,7 @@ public final class GroupHandlers {
         .discard(group.discard())
         .background(group.background())
         .restoreDefinition(group.restoreDefinition())
+        .keepDefinition(group.keepDefinition())
         .trustDefinition(group.trustDefinition())
         .fetchFrom(group.fetchFrom())
         .build();

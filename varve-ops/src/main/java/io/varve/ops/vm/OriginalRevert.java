@@ -40,6 +40,9 @@ final class OriginalRevert {
           "`toOriginal` excludes `restart`, `resume`, `keepAs` and `discard`",
           "omit them, and shut the VM down; its present state is always kept");
     }
+    if (request.keepDefinition()) {
+      throw ApiException.usage("`toOriginal` excludes `keepDefinition`", "omit one of them");
+    }
     this.request = request;
     this.context = context;
     this.vm = VmHandlers.audited(context.internals().rollbacks().inspect(request.vm()), context);

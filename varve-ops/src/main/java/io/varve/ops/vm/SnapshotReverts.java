@@ -5,6 +5,7 @@ import io.varve.api.ApiException;
 import io.varve.api.snapshot.RevertDisk;
 import io.varve.api.snapshot.RevertPreview;
 import io.varve.api.snapshot.RevertedDisk;
+import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
 import io.varve.api.vm.VmRevertPreview;
@@ -44,6 +45,12 @@ final class SnapshotReverts {
         .build();
   }
 
+  /// The results of a disk's revert have no field for these.
+  private static void warnOf(
+      String what, List<DefinitionChange> changes, OperationContext context) {
+    changes.forEach(each -> context.warn("%s: %s: %s".formatted(what, each.item(), each.detail())));
+  }
+
   static RevertPreview preview(RevertDisk request, OperationContext context) throws IOException {
     DiskAddress first = firstOfVm(request, context).orElse(null);
     if (first == null) {
@@ -53,6 +60,7 @@ final class SnapshotReverts {
     if (preview.refusal() != null) {
       throw new ApiException(preview.refusal());
     }
+    warnOf("the definition would change", preview.definitionChanges(), context);
     return new RevertPreview(
         preview.vm(),
         preview.snapshot(),
@@ -71,6 +79,7 @@ final class SnapshotReverts {
     }
     RevertedVm reverted = VmHandlers.revert(ofVm(request), context);
     Optional.ofNullable(reverted.vm().problem()).ifPresent(context::warn);
+    warnOf("the definition has changed", reverted.definitionChanges(), context);
     DiskView disk = context.varve().disks().show(first);
     return new RevertedDisk(
         DiskResults.disk(disk),

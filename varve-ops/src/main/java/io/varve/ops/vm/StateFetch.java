@@ -125,8 +125,11 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
         disks,
         VmResults.excluded(excluded),
         files,
-        request.restoreDefinition() && !request.trustDefinition()
-            ? "A fetched definition loses its host paths and devices unless it is trusted."
+        !request.keepDefinition()
+                && !request.trustDefinition()
+                && VmAddresses.isLibvirt(vm.address())
+            ? "The VM gets the fetched definition. Unless that is trusted, it gains no host path or"
+                + " device."
             : null,
         refusal == null ? null : Problems.of(refusal),
         copy.from().toString(),

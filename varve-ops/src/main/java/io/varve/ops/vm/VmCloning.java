@@ -2,6 +2,7 @@
 package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
+import io.varve.api.Permission;
 import io.varve.api.export.AttachDisk;
 import io.varve.api.job.Job;
 import io.varve.api.vm.CloneVm;
@@ -85,7 +86,8 @@ final class VmCloning {
                 seeds == null ? null : seeds::image,
                 seeds != null && request.sysprep() ? new Sysprep(context, seeds) : null,
                 request.start())
-            .withStorage(request.targetPool(), request.instant());
+            .withStorage(request.targetPool(), request.instant())
+            .withRestriction(!context.caller().has(Permission.ADMINISTER));
     List<ClonedVm> clones = new ArrayList<>();
     for (VmCloneOutcome clone :
         context

@@ -2,6 +2,7 @@
 package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
+import io.varve.api.Permission;
 import io.varve.api.snapshot.DeletedSnapshot;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
@@ -50,9 +51,10 @@ final class VmReverts {
     if (request.resume() && request.restart()) {
       throw ApiException.usage("`resume` and `restart` exclude each other", "give one of them");
     }
-    if (request.trustDefinition() && !request.restoreDefinition()) {
+    if (request.keepDefinition() && (request.restoreDefinition() || request.trustDefinition())) {
       throw ApiException.usage(
-          "`trustDefinition` needs `restoreDefinition`", "give both, or neither");
+          "`keepDefinition` excludes `restoreDefinition` and `trustDefinition`",
+          "give one of them");
     }
     if (request.allowDamage()
         || !Objects.requireNonNullElse(request.exclude(), List.of()).isEmpty()) {
@@ -105,12 +107,13 @@ final class VmReverts {
 
   VmRollbacks.Spec spec() {
     return new VmRollbacks.Spec(
-        request.keepAs(),
-        keepUntil,
-        request.resume(),
-        request.restart(),
-        request.restoreDefinition(),
-        request.trustDefinition());
+            request.keepAs(),
+            keepUntil,
+            request.resume(),
+            request.restart(),
+            request.restoreDefinition(),
+            request.trustDefinition())
+        .withDefinition(request.keepDefinition(), !context.caller().has(Permission.ADMINISTER));
   }
 
   /// Fetches the snapshot if only a destination has it, and returns the revert to run.
@@ -146,7 +149,10 @@ final class VmReverts {
             || (request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince));
     boolean confirm =
         effect != VmRevertEffect.REFUSED
-            && (VmResults.isActive(before) || discards || request.restoreDefinition());
+            && (VmResults.isActive(before)
+                || discards
+                || request.restoreDefinition()
+                || !plan.changes().isEmpty());
     VarveException refusal = plan.refusal();
     return new VmRevertPreview(
         before.name(),
@@ -155,10 +161,10 @@ final class VmReverts {
         confirm,
         Undos.recoverableSeconds(keepUntil, obstacle),
         obstacle,
-        pauseBytes,
+        effect == VmRevertEffect.REFUSED ? 0 : pauseBytes,
         VmResults.changes(plan.changes()),
         discards || (request.keepAs() == null && VmResults.isActive(before)),
-        covered().stream().map(DiskView::address).toList(),
+        plan.disks(),
         VmResults.excluded(plan.excluded()),
         target().flatMap(each -> each.files().stream()).toList(),
         plan.warnings().isEmpty() ? null : String.join(" ", plan.warnings()),

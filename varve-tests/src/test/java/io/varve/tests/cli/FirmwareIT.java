@@ -248,7 +248,7 @@ class FirmwareIT {
     assertThat(markAtStart("again")).isEqualTo("next");
     ok("vm clone web@raw copy");
     assertThat(markAtStart("copy")).isEqualTo("good");
-    ok("vm revert web@raw --yes");
+    ok("vm revert web@raw --keep-definition --yes");
     assertThat(VariablesFile.isQcow2(image)).isTrue();
     assertThat(markAtStart("web")).isEqualTo("good");
   }

@@ -410,16 +410,16 @@ class LibvirtInventoryIT {
     assertThat(cli.ok("vm", "show", "web").out()).contains("p/data is not part of @before");
     assertThat(show("web").at("/snapshots/1/parent").asString()).isEqualTo("before");
 
-    assertThat(cli.ok("vm", "revert", "web@before", "--yes").out())
+    assertThat(cli.ok("vm", "revert", "web@before", "--keep-definition", "--yes").out())
         .contains("not reverted: p/data");
     assertThat(firstByte("web")).isEqualTo(0x11);
     assertThat(firstByte("data")).isEqualTo(0x22);
 
     bed.virsh("detach-disk", "web", "vdb", "--config");
-    assertThat(cli.ok("vm", "revert", "web@both", "--yes").out()).contains("not reverted: p/data");
+    assertThat(cli.ok("vm", "revert", "web@both", "--keep-definition", "--yes").out())
+        .contains("not reverted: p/data");
     assertThat(firstByte("web")).isEqualTo(0x22);
-    assertThat(cli.ok("vm", "delete", "web@both", "--yes").out())
-        .contains("not deleted: p/data@both");
+    assertThat(cli.ok("vm", "delete", "web@both", "--yes").out()).contains("p/data@both: deleted");
   }
 
   @Test

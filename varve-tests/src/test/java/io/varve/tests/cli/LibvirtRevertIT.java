@@ -95,7 +95,7 @@ class LibvirtRevertIT {
 
     ok("vm snapshot web@lunch --memory");
     bed.virsh("setmaxmem", "web", "64M", "--config");
-    requireRefused("vm revert web@lunch --resume", "65536");
+    requireRefused("vm revert web@lunch --resume --keep-definition", "65536");
     ok("vm revert web@lunch --resume --restore-definition --dry-run");
     bed.virsh("setmaxmem", "web", "32M", "--config");
     String settings = bed.settings("web");
@@ -143,7 +143,7 @@ class LibvirtRevertIT {
             .formatted(first));
     bed.start("web");
     ok("vm snapshot web@lunch --memory");
-    String revert = "vm revert web@lunch --resume";
+    String revert = "vm revert web@lunch --resume --keep-definition";
 
     bed.virsh("change-media", "web", "hdc", second.toString(), "--update", "--config");
     requireRefused(revert, "drive hdc of 'web' has " + second);
@@ -151,6 +151,7 @@ class LibvirtRevertIT {
 
     bed.virsh("attach-disk", "web", second.toString(), "vdb", "--config");
     requireRefused(revert, "does not fit");
-    ok(revert + " --restore-definition --yes");
+    ok("vm revert web@lunch --resume --yes");
+    assertThat(bed.stored("web")).doesNotContain(second.toString());
   }
 }

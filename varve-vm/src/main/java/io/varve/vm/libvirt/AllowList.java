@@ -265,8 +265,11 @@ final class AllowList {
 
   private final Map<String, Rule> byPath;
 
-  private AllowList(Map<String, Rule> byPath) {
+  private final PresentParts present;
+
+  private AllowList(Map<String, Rule> byPath, PresentParts present) {
     this.byPath = byPath;
+    this.present = present;
   }
 
   /// @param node an element or an attribute of the untrusted document
@@ -281,7 +284,12 @@ final class AllowList {
   record Result(Element domain, List<Rejected> dropped) {}
 
   static Result apply(Element untrusted) {
-    AllowList list = new AllowList(DOMAIN);
+    return apply(untrusted, PresentParts.NONE);
+  }
+
+  /// @param present these parts are copied as they are
+  static Result apply(Element untrusted, PresentParts present) {
+    AllowList list = new AllowList(DOMAIN, present);
     var document = Xml.empty();
     Element domain = document.createElementNS(null, "domain");
     document.appendChild(domain);
@@ -296,7 +304,7 @@ final class AllowList {
   /// @param target receives the children that are allowed
   /// @return what it does not get
   static List<VmCloneChange> copyAllowed(String rules, Element untrusted, Element target) {
-    AllowList list = new AllowList(parse(rules));
+    AllowList list = new AllowList(parse(rules), PresentParts.NONE);
     Xml.children(untrusted).forEach(child -> list.copy(child, target, "", ""));
     return list.rejected.stream().map(Rejected::change).toList();
   }
@@ -304,6 +312,10 @@ final class AllowList {
   /// @param path of the parent, with a final slash
   /// @param owner the description of the parent, for the report
   private void copy(Element source, Element parent, String path, String owner) {
+    if (present.has(source)) {
+      Xml.addCopy(parent, source);
+      return;
+    }
     String name = source.getLocalName();
     Rule rule = source.getNamespaceURI() == null ? rule(path, name) : null;
     if (rule != null && rule.generated.contains("")

@@ -2,12 +2,14 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFactory;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Predicate;
 import org.w3c.dom.Element;
 import org.w3c.dom.Node;
@@ -84,7 +86,7 @@ final class BootDefinition {
 
   /// Older versions of libvirt select the file of the UEFI variables at each start. With its path,
   /// the definition shows that the snapshot has looked for them.
-  private static void nameVariables(Definition stored, Domain domain) throws LibvirtException {
+  static void nameVariables(Definition stored, Domain domain) throws LibvirtException {
     if (DefinedFiles.hasUnnamedVariables(stored.root())) {
       Element os = Xml.child(stored.root(), "os").orElseThrow();
       Xml.child(os, "nvram")
@@ -154,6 +156,13 @@ final class BootDefinition {
             .toList(),
         DefinedFiles.kinds(definition.root()),
         DefinedFiles.hasUnnamedVariables(definition.root()));
+  }
+
+  /// See [VmFactory#drives].
+  static Optional<List<VmDisk>> drives(String xml) throws LibvirtException {
+    return xml.stripLeading().startsWith("<")
+        ? Optional.of(DomainDevices.files(Definition.parse(xml)))
+        : Optional.empty();
   }
 
   /// libvirt always writes the size in KiB.

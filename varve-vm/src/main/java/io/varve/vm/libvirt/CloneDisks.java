@@ -10,22 +10,18 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.w3c.dom.Element;
 
-/// Gives the definition of a clone the disks of its snapshot, and its seed. A disk keeps the
-/// original's current settings if the guest sees the same device as in the snapshot. Otherwise it
-/// is defined as in the snapshot, through the [AllowList].
+/// Gives the definition of a clone its own disks and its seed, and drops the other writable ones.
 final class CloneDisks {
   private static final String SEED = "the original's cloud-init seed";
 
   private final Definition stored;
   private final Definition live;
-  private final Definition snapshot;
   private final VmCopy copy;
   private final CloneEdits edits;
   private final Element devices;
@@ -41,7 +37,6 @@ final class CloneDisks {
     this.live = live;
     this.copy = copy;
     this.edits = edits;
-    snapshot = parse(Objects.requireNonNullElse(copy.snapshotDefinition(), ""));
     devices =
         Xml.child(stored.root(), "devices").orElseGet(() -> Xml.add(stored.root(), "devices"));
     pci = new PciOrder(devices);
@@ -62,12 +57,14 @@ final class CloneDisks {
     keepUnchanged();
     boolean booted = others.stream().anyMatch(disk -> disk.writable() && hasBootOrder(disk));
     dropOthers();
-    List<DefinedDisk> added = new ArrayList<>();
     for (Map.Entry<String, Path> disk : unplaced.entrySet()) {
-      added.add(add(disk.getKey(), disk.getValue()));
+      add(disk.getKey(), disk.getValue());
     }
-    for (DefinedDisk disk : added) {
-      if (bus(disk).equals("virtio") && Xml.child(disk.element(), "address").isEmpty()) {
+    // A disk that was hot-plugged has no address.
+    for (DefinedDisk disk : stored.disks()) {
+      if (!others.contains(disk)
+          && bus(disk).equals("virtio")
+          && Xml.child(disk.element(), "address").isEmpty()) {
         pci.append(disk.element());
       }
     }
@@ -75,32 +72,20 @@ final class CloneDisks {
       keepBootable();
     }
     VmCopy.Seed seed = copy.seed();
-    reportMissing();
     if (seed != null) {
       addSeed(seed.file());
     }
   }
 
   private void keepUnchanged() {
-    for (DefinedDisk then : snapshot.disks()) {
-      place(then.device(), disk -> isSameDevice(disk, then));
-    }
     // By source first: a pending edit may have moved a disk to another device.
     for (DefinedDisk open : live.disks()) {
-      if (snapshot.disk(open.device()).isEmpty()) {
-        place(open.device(), disk -> sameSource(disk, open) && !isNeeded(disk));
-      }
+      place(open.device(), disk -> disk.device().equals(open.device()) && sameSource(disk, open));
+      place(open.device(), disk -> sameSource(disk, open));
     }
     for (String device : List.copyOf(unplaced.keySet())) {
-      if (snapshot.disk(device).isEmpty()) {
-        place(device, disk -> disk.device().equals(device) && disk.writable());
-      }
+      place(device, disk -> disk.device().equals(device) && disk.writable());
     }
-  }
-
-  /// True if a disk of the snapshot is going to be added under this one's name.
-  private boolean isNeeded(DefinedDisk disk) {
-    return unplaced.containsKey(disk.device()) && snapshot.disk(disk.device()).isPresent();
   }
 
   private void place(String device, Predicate<DefinedDisk> matches) {
@@ -112,43 +97,14 @@ final class CloneDisks {
     }
   }
 
-  private boolean isSameDevice(DefinedDisk now, DefinedDisk then) {
-    return identity(now).equals(identity(then))
-        && (!isSameMachine()
-            || PciOrder.addressOf(then.element()).isEmpty()
-            || PciOrder.addressOf(then.element()).equals(PciOrder.addressOf(now.element())));
-  }
-
-  private static List<Object> identity(DefinedDisk disk) {
-    return List.of(
-        disk.device(),
-        bus(disk),
-        disk.writable(),
-        disk.isRemovable(),
-        Stream.of("serial", "wwn")
-            .map(name -> Xml.child(disk.element(), name).map(Element::getTextContent))
-            .toList());
-  }
-
-  /// The addresses of one chipset are not valid on another.
-  private boolean isSameMachine() {
-    return Xml.child(snapshot.root(), "devices")
-        .map(PciOrder::new)
-        .filter(then -> then.rootModel().equals(pci.rootModel()))
-        .isPresent();
-  }
-
   private void dropOthers() {
     for (DefinedDisk disk : others) {
       String item = "disk " + disk.device();
-      boolean later = !snapshot.disks().isEmpty() && snapshot.disk(disk.device()).isEmpty();
       if (isSeed(disk.device())) {
         drop(disk, SEED);
       } else if (unplaced.containsKey(disk.device())) {
         disk.remove();
         edits.changed(item, "as in the snapshot");
-      } else if (later && !disk.isRemovable()) {
-        drop(disk, "not in the snapshot");
       } else if (disk.writable() && hasMedium(disk)) {
         drop(disk, "writable, and not cloned");
       }
@@ -164,43 +120,26 @@ final class CloneDisks {
     return seed != null && seed.replaces().contains(device);
   }
 
-  /// Names the disks that the snapshot defines without their data, and the original has lost.
-  private void reportMissing() {
-    for (DefinedDisk then : snapshot.disks()) {
-      String device = then.device();
-      if (stored.disk(device).isEmpty()
-          && !copy.disks().containsKey(device)
-          && others.stream().noneMatch(disk -> disk.device().equals(device))
-          && (!then.isRemovable() || isSeed(device))) {
-        edits.dropped(
-            AllowList.printable("disk " + device),
-            isSeed(device) ? SEED : "the snapshot has no copy, and the original no longer has it");
-      }
-    }
-  }
-
-  /// A disk that was attached only to the running VM is not in the snapshot's definition.
-  private DefinedDisk add(String device, Path file) throws VmException {
+  /// Adds a disk that only the running VM has. Its settings pass the [AllowList].
+  private void add(String device, Path file) throws VmException {
     boolean named = device.matches("(vd|sd|hd|fd)[a-z]{1,3}") && stored.disk(device).isEmpty();
-    Definition from = snapshot.disk(device).isPresent() ? snapshot : live;
     List<Element> allowed =
-        Xml.descendants(AllowList.apply(from.root()).domain(), "devices").stream()
+        Xml.descendants(AllowList.apply(live.root()).domain(), "devices").stream()
             .flatMap(each -> Xml.children(each).stream())
             .toList();
     Optional<DefinedDisk> known =
         allowed.stream()
             .filter(each -> named && each.getLocalName().equals("disk"))
             .map(DefinedDisk::new)
-            .filter(each -> each.device().equals(device) && (from == snapshot || each.writable()))
+            .filter(each -> each.device().equals(device) && each.writable())
             .findFirst();
     if (known.isEmpty()) {
       DefinedDisk disk = newDisk(named ? device : nextVirtioName(), file);
       edits.changed("disk " + disk.device(), "default settings, because its own are unknown");
-      return disk;
+      return;
     }
 
-    boolean addressed = from == snapshot && isSameMachine();
-    DefinedDisk disk = new DefinedDisk(insert(known.get().element(), addressed));
+    DefinedDisk disk = new DefinedDisk(insert(known.get().element()));
     disk.pointAt(file);
     String index =
         Xml.child(known.get().element(), "address")
@@ -213,26 +152,19 @@ final class CloneDisks {
                 && each.getAttribute("type").equals(bus(disk))
                 && each.getAttribute("index").equals(index);
     if (Xml.children(devices).stream().noneMatch(controls)) {
-      allowed.stream().filter(controls).forEach(controller -> insert(controller, addressed));
+      allowed.stream().filter(controls).forEach(this::insert);
     }
-    return disk;
   }
 
-  /// A device that has taken this one's address or boot order since the snapshot loses it.
-  private Element insert(Element source, boolean addressed) {
+  /// A device that has this one's boot order loses it.
+  private Element insert(Element source) {
     Element device = (Element) devices.getOwnerDocument().importNode(source, true);
     Xml.children(device, "driver").forEach(driver -> driver.removeAttribute("iothread"));
-    if (!addressed) {
-      Xml.remove(device, "address");
-    }
+    Xml.remove(device, "address");
     if (!Xml.descendants(stored.root(), "os", "boot").isEmpty()) {
       Xml.remove(device, "boot");
     }
-    String address = PciOrder.addressOf(device);
     for (Element other : Xml.children(devices)) {
-      if (!address.isEmpty() && address.equals(PciOrder.addressOf(other))) {
-        Xml.remove(other, "address");
-      }
       if (bootOrder(device).isPresent() && bootOrder(device).equals(bootOrder(other))) {
         Xml.remove(other, "boot");
       }

@@ -28,6 +28,10 @@ final class Definition {
     return new Definition(Xml.parse(xml));
   }
 
+  String name() {
+    return Xml.child(root(), "name").map(Element::getTextContent).orElse("");
+  }
+
   /// Each disk, CD-ROM and floppy drive, in the domain's order.
   List<DefinedDisk> disks() {
     return Xml.child(root(), "devices").stream()

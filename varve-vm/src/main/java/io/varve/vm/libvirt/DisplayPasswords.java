@@ -19,7 +19,7 @@ import org.w3c.dom.Element;
 /// each type.
 final class DisplayPasswords {
   private static final List<String> TYPES = List.of("vnc", "spice", "rdp");
-  private static final List<String> CREDENTIALS =
+  static final List<String> CREDENTIALS =
       List.of("username", "passwd", "passwdValidTo", "connected");
 
   private DisplayPasswords() {}

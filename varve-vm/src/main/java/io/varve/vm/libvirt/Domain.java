@@ -7,6 +7,7 @@ import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.w3c.dom.Element;
@@ -36,6 +37,25 @@ record Domain(String name, String uri, LibvirtConnection connection, LibvirtDoma
   Definition ofGuest() throws LibvirtException {
     Optional<Definition> saved = new SavedDefinition(this).read();
     return saved.isPresent() ? saved.get() : now();
+  }
+
+  /// The stored and the live definitions of the daemon's other domains. A live one has an `id`.
+  List<Definition> others() throws LibvirtException {
+    List<String> uuids = new ArrayList<>(connection.domainUuids());
+    uuids.remove(calls.uuid());
+    List<Definition> others = new ArrayList<>();
+    for (String uuid : uuids) {
+      try (LibvirtDomain other = connection.domainByUuid(uuid)) {
+        others.add(parse(other.xml(0)));
+        others.add(parse(other.xml(LibvirtDomain.XML_INACTIVE)));
+      } catch (LibvirtException e) {
+        // A domain may have been undefined since the listing.
+        if (e.code() != LibvirtException.NO_DOMAIN) {
+          throw e;
+        }
+      }
+    }
+    return others;
   }
 
   /// A definition of this domain, with its volumes resolved.

@@ -58,6 +58,11 @@ final class DomainBuilder {
   private boolean keepsFirmware;
 
   DomainBuilder(NewVm vm) throws VmException {
+    this(vm, PresentParts.NONE);
+  }
+
+  /// @param present an untrusted definition keeps these parts
+  DomainBuilder(NewVm vm, PresentParts present) throws VmException {
     this.vm = vm;
     this.keepsFirmware = vm.trusted();
     this.unplaced = new ArrayList<>(vm.files());
@@ -86,10 +91,13 @@ final class DomainBuilder {
       if (vm.trusted()) {
         built = Definition.parse(stored.xml());
       } else {
-        AllowList.Result allowed = AllowList.apply(original);
+        AllowList.Result allowed = AllowList.apply(original, present);
         changes.addAll(withheld.addAll(allowed.dropped()));
         built = Definition.parse(Xml.text(allowed.domain()));
-        defaults();
+        defaults(present);
+        if (present.hasFirmwareOf(original)) {
+          keepFirmware();
+        }
       }
     } catch (LibvirtException e) {
       throw malformed(e);
@@ -182,13 +190,28 @@ final class DomainBuilder {
   }
 
   /// Replaces the host side of ports and displays, which the allow-list has left out.
-  private void defaults() {
+  private void defaults(PresentParts present) {
     for (Element device : devices("serial", "console")) {
       if (!device.hasAttribute("type")) {
         device.setAttribute("type", "pty");
       }
     }
-    devices("graphics").forEach(DomainBuilder::listenLocally);
+    devices("graphics").stream()
+        .filter(display -> !present.has(display))
+        .forEach(DomainBuilder::listenLocally);
+  }
+
+  /// Adds the firmware, which the allow-list has left out.
+  private void keepFirmware() {
+    keepsFirmware = true;
+    for (Element from : Xml.children(original, "os")) {
+      Element os = Xml.child(built.root(), "os").orElseGet(() -> Xml.add(built.root(), "os"));
+      if (from.hasAttribute("firmware")) {
+        os.setAttribute("firmware", from.getAttribute("firmware"));
+      }
+      Firmware.ELEMENTS.forEach(
+          name -> Xml.children(from, name).forEach(child -> Xml.addCopy(os, child)));
+    }
   }
 
   /// Without an address, libvirt uses that of `qemu.conf`, which may be public.

@@ -4,14 +4,16 @@ package io.varve.vm.libvirt;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.FirmwareStore;
-import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VariablesFile;
+import io.varve.engine.vm.VmCopy;
+import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmImages;
 import io.varve.engine.vm.VmNetwork;
+import io.varve.engine.vm.VmReversion;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -124,27 +126,52 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
-  public List<String> checkResume(
-      SavedMemory memory, @Nullable NewVm restored, List<GivenDisk> served) throws VmException {
-    return call(
-        "resume",
-        connection -> {
-          try (LibvirtDomain calls = LibvirtLink.lookUp(connection, address)) {
-            Domain domain = new Domain(calls.name(), address.uri(), connection, calls);
-            Definition next =
-                restored == null
-                    ? new StoredDefinition(domain).read()
-                    : build(connection, restored).definition();
-            for (GivenDisk disk : served) {
-              next.diskFor(disk, next).takeFrom(disk);
-            }
-            Optional<QemuUser> user =
-                StateFolders.of(address.uri(), connection).equals(StateFolders.SYSTEM)
-                    ? Optional.empty()
-                    : QemuUser.of(next, connection.capabilities(), address.uri());
-            return new MemoryStart(domain, memory).check(next, user.orElse(null));
-          }
+  public Optional<List<VmDisk>> drives(String definition) throws VmException {
+    try {
+      return BootDefinition.drives(definition);
+    } catch (LibvirtException e) {
+      throw DomainBuilder.malformed(e);
+    }
+  }
+
+  @Override
+  public VmReversion.Preview previewRevert(VmReversion next) throws VmException {
+    return withDomain("revert", domain -> new DomainRevert(this, domain, next).preview());
+  }
+
+  @Override
+  public List<VmCloneChange> revert(VmReversion next) throws VmException {
+    return withDomain("revert", domain -> new DomainRevert(this, domain, next).run());
+  }
+
+  @Override
+  public void checkStart(@Nullable VmReversion next) throws VmException {
+    withDomain(
+        "check",
+        domain -> {
+          new StartCheck(domain, atNextStart(domain, next))
+              .require(next == null ? "" : DomainRevert.KEEP);
+          return true;
         });
+  }
+
+  @Override
+  public List<String> checkResume(SavedMemory memory, @Nullable VmReversion next)
+      throws VmException {
+    return withDomain(
+        "resume", domain -> new MemoryStart(domain, memory).check(atNextStart(domain, next)));
+  }
+
+  private Definition atNextStart(Domain domain, @Nullable VmReversion next) throws IOException {
+    return next == null
+        ? new StoredDefinition(domain).read()
+        : new DomainRevert(this, domain, next).next();
+  }
+
+  @Override
+  public List<VmCloneChange> copy(VmCopy copy, boolean dryRun) throws VmException {
+    return call(
+        "define", connection -> new DomainClone(address.uri(), connection, null, copy).run(dryRun));
   }
 
   @Override
@@ -183,19 +210,24 @@ final class DomainFactory implements VmFactory {
         connection -> {
           DomainBuilder builder = build(connection, vm);
           vm.disks().keySet().forEach(device -> builder.definition().disk(device).ifPresent(edit));
-          install(builder);
-          Optional<Existing> existing = existing(connection);
-          boolean autostart = existing.filter(Existing::autostart).isPresent();
-          boolean unprotected = builder.recordWithheld(autostart);
-          if (autostart && unprotected) {
-            setAutostart(connection, false);
-          }
-          connection.define(builder.definition().xml());
-          if (autostart && !unprotected) {
-            setAutostart(connection, true);
-          }
+          store(connection, builder);
           return builder.changes();
         });
+  }
+
+  /// Installs the files of a definition, and then defines it.
+  void store(LibvirtConnection connection, DomainBuilder builder)
+      throws VmException, LibvirtException {
+    install(builder);
+    boolean autostart = existing(connection).filter(Existing::autostart).isPresent();
+    boolean unprotected = builder.recordWithheld(autostart);
+    if (autostart && unprotected) {
+      setAutostart(connection, false);
+    }
+    connection.define(builder.definition().xml());
+    if (autostart && !unprotected) {
+      setAutostart(connection, true);
+    }
   }
 
   private void setAutostart(LibvirtConnection connection, boolean on) throws LibvirtException {
@@ -273,13 +305,25 @@ final class DomainFactory implements VmFactory {
     void run(Domain domain) throws VmException, LibvirtException;
   }
 
+  private interface DomainQuery<T> {
+    T run(Domain domain) throws IOException;
+  }
+
   void onDomain(String action, DomainCall call) throws VmException {
-    call(
+    withDomain(
+        action,
+        domain -> {
+          call.run(domain);
+          return true;
+        });
+  }
+
+  private <T> T withDomain(String action, DomainQuery<T> query) throws VmException {
+    return call(
         action,
         connection -> {
           try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
-            call.run(new Domain(domain.name(), address.uri(), connection, domain));
-            return true;
+            return query.run(new Domain(domain.name(), address.uri(), connection, domain));
           }
         });
   }
@@ -390,7 +434,11 @@ final class DomainFactory implements VmFactory {
     }
   }
 
-  private DomainBuilder build(LibvirtConnection connection, NewVm vm)
+  private DomainBuilder build(LibvirtConnection connection, NewVm vm) throws IOException {
+    return build(connection, vm, PresentParts.NONE);
+  }
+
+  DomainBuilder build(LibvirtConnection connection, NewVm vm, PresentParts present)
       throws IOException, LibvirtException {
     Optional<Existing> existing = existing(connection);
     if (existing.isPresent() && !vm.replace()) {
@@ -402,7 +450,7 @@ final class DomainFactory implements VmFactory {
               : "Restore it under another name with --as, or remove it: "
                   + address.virsh("undefine --nvram"));
     }
-    DomainBuilder builder = new DomainBuilder(vm);
+    DomainBuilder builder = new DomainBuilder(vm, present);
     String name = existing.map(Existing::name).orElse(address.domain());
     existing.ifPresent(domain -> builder.takeAddresses(domain.definition()));
     String uuid =

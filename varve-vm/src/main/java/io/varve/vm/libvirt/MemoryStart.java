@@ -12,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
 
 /// Starts a domain from saved memory, on the files that its disks have now.
@@ -21,8 +20,8 @@ import org.w3c.dom.Element;
 /// that with the definition in the memory image, and refuses a difference that a guest would see.
 record MemoryStart(Domain domain, SavedMemory memory) {
   private static final String CURE =
-      "If the definition has changed since the snapshot, revert with --resume and"
-          + " --restore-definition.";
+      "If the definition has changed since the snapshot, revert with --resume, and without"
+          + " --keep-definition.";
 
   /// Not `TMPDIR`, which the daemon may be unable to enter.
   private static final Path TRIAL_FOLDER = Path.of("/tmp");
@@ -49,9 +48,12 @@ record MemoryStart(Domain domain, SavedMemory memory) {
 
   /// Runs libvirt's comparison without a start. Its only call for that rewrites the image, so it
   /// gets a temporary one without memory. Returns a warning if libvirt cannot open that.
-  ///
-  /// @param daemonUser null for the system daemon, which can open any file
-  List<String> check(Definition stored, @Nullable QemuUser daemonUser) throws VmException {
+  List<String> check(Definition stored) throws VmException, LibvirtException {
+    // The system daemon can open any file.
+    QemuUser daemonUser =
+        StateFolders.of(domain.uri(), domain.connection()).equals(StateFolders.SYSTEM)
+            ? null
+            : QemuUser.of(stored, domain.connection().capabilities(), domain.uri()).orElse(null);
     try {
       String next = complete(stored).xml();
       Path trial = Files.createTempFile(TRIAL_FOLDER, "varve-trial-", ".save");

@@ -22,19 +22,17 @@ import org.jspecify.annotations.Nullable;
 record StoredDomain(Domain domain, String uri) implements StoredVm {
   @Override
   public void copy(VmCopy copy) throws VmException {
-    try {
-      Definition clone = new StoredDefinition(domain).read();
-      DomainCopy.apply(clone, domain.ofGuest(), copy);
-      domain.connection().define(clone.xml());
-    } catch (LibvirtException e) {
-      throw Refusal.of(domain, e);
-    }
+    copy(copy, false);
   }
 
   @Override
   public List<VmCloneChange> previewCopy(VmCopy copy) throws VmException {
+    return copy(copy, true);
+  }
+
+  private List<VmCloneChange> copy(VmCopy copy, boolean dryRun) throws VmException {
     try {
-      return DomainCopy.apply(new StoredDefinition(domain).read(), domain.ofGuest(), copy);
+      return new DomainClone(uri, domain.connection(), domain, copy).run(dryRun);
     } catch (LibvirtException e) {
       throw Refusal.of(domain, e);
     }

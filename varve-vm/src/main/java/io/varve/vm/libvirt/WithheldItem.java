@@ -190,7 +190,7 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
             each -> Matcher.quoteReplacement("&#x%X;".formatted(each.group().codePointAt(0))));
   }
 
-  private static String masked(String text) {
+  static String masked(String text) {
     return PASSWORD.matcher(text).replaceAll("$1***");
   }
 

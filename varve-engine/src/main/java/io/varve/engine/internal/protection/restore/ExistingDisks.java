@@ -6,6 +6,7 @@ import io.varve.engine.Disks;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.job.OperationRunner;
+import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.protection.replication.TreeFetch;
 import io.varve.engine.internal.store.journal.Steps;
@@ -23,6 +24,7 @@ import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmGoneException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -275,7 +277,7 @@ final class ExistingDisks implements RestoreTarget {
 
   /// Returns false, and changes nothing, if there is no VM, if it has gained or lost a disk, or if
   /// the targets are snapshots of single disks.
-  private boolean revertWholeVm(List<DiskAddress> targets) {
+  private boolean revertWholeVm(List<DiskAddress> targets) throws IOException {
     String name = owner.name();
     if (name == null
         || targets.size() < point.disks().size()
@@ -291,11 +293,29 @@ final class ExistingDisks implements RestoreTarget {
         .noneMatch(each -> each.ids().size() == targets.size() && each.excluded().isEmpty())) {
       return false;
     }
-    String problem = vms.revert(name, snapshot, VmRevertSpec.DISCARD).problem();
+    if (hasMarkedDisk(before)) {
+      return false;
+    }
+    String problem = vms.revert(name, snapshot, VmRevertSpec.DISCARD.keepingDefinition()).problem();
     if (problem != null && !problem.equals(before.problem())) {
       attempt.warn(problem);
     }
     return true;
+  }
+
+  /// A revert of the VM would leave out a disk that is marked `snapshot='no'`.
+  private boolean hasMarkedDisk(VmView vm) throws IOException {
+    VmConnector connector = attempt.dependencies().connector();
+    RegisteredVm entry = connector.catalog().require(vm.name());
+    try {
+      Set<String> marked =
+          entry.hasDefinition()
+              ? connector.view().read(entry).description().noSnapshot()
+              : Set.of();
+      return vm.disks().stream().anyMatch(it -> it.disk() != null && marked.contains(it.device()));
+    } catch (VmGoneException _) {
+      return false;
+    }
   }
 
   /// Keeps what the disks have as a snapshot. Returns true if it is one of the whole VM.

@@ -4,6 +4,7 @@ package io.varve.engine.internal.vm.core;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.vm.SnapshotDefinition;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -29,7 +30,7 @@ record CloneOriginal(
     Map<String, String> served,
     Set<String> seeds,
     Map<UUID, String> snapshotNames,
-    @Nullable String definition,
+    @Nullable SnapshotDefinition definition,
     List<String> warnings) {
   List<ResolvedDisk> disks() {
     return List.copyOf(devices.values());

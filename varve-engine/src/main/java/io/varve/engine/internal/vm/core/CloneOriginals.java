@@ -11,22 +11,30 @@ import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateRecord;
+import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.mirror.Placeholder;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.view.VmTemplates.Setup;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.SnapshotDefinition;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmBackup;
+import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -62,7 +70,10 @@ record CloneOriginals(
     final Map<UUID, String> protocols = new HashMap<>();
     final Map<UUID, String> snapshotNames = new HashMap<>();
     final List<String> warnings = new ArrayList<>();
-    @Nullable String definition;
+    @Nullable SavedVmState state;
+
+    /// Those of the definition in `state`; null unless a clone can get that.
+    @Nullable List<VmDisk> drives;
 
     List<ResolvedDisk> all() {
       return Stream.concat(cloned.values().stream(), shared.values().stream()).toList();
@@ -82,8 +93,7 @@ record CloneOriginals(
   }
 
   /// @param snapshot null for the current disks
-  /// @param newSeed leave out the original's seeds
-  CloneOriginal find(String vm, @Nullable String snapshot, boolean newSeed) throws IOException {
+  CloneOriginal find(String vm, @Nullable String snapshot, Setup setup) throws IOException {
     RegisteredVm known = connector.catalog().require(vm);
     Layout now = known.isMirrored() ? mirrored(known) : current(vm);
     RegisteredVm entry = connector.catalog().require(vm);
@@ -92,9 +102,10 @@ record CloneOriginals(
       throw Placeholder.refusal(vm, "cloned");
     }
     List<ResolvedDisk> inPools = layout.all();
+    SnapshotDefinition definition = definition(layout, setup.restricted());
 
     // The original's seed may have passwords, and cloud-init might prefer it to the clone's.
-    Set<String> replaced = newSeed ? findSeeds(vm, layout) : Set.of();
+    Set<String> replaced = setup.seeds() != null ? findSeeds(vm, layout, definition) : Set.of();
     layout.left.removeAll(replaced);
     if (layout.cloned.isEmpty()) {
       throw VmDisks.noneInPools(vm, List.of());
@@ -114,8 +125,30 @@ record CloneOriginals(
         served,
         replaced,
         layout.snapshotNames,
-        layout.definition,
+        definition,
         layout.warnings);
+  }
+
+  /// It names the original's layers, which the driver replaces with those of each clone.
+  private @Nullable SnapshotDefinition definition(Layout layout, boolean restricted)
+      throws IOException {
+    SavedVmState state = layout.state;
+    String text = state == null ? null : state.bootDefinition();
+    if (state == null || text == null || layout.drives == null) {
+      return null;
+    }
+    DefinitionRevert.requireIntact(context, state, layout.all());
+    Map<String, Path> layers = new HashMap<>();
+    for (Map<String, ResolvedDisk> each : List.of(layout.cloned, layout.shared)) {
+      each.forEach((device, disk) -> {
+        // The clone of a mirrored VM reads the original's own image.
+        if (layout.cloned.containsKey(device) || MirrorRow.of(context, disk.disk()).isEmpty()) {
+          layers.put(device, disk.poolDir().file(Layers.active(context, disk.disk())));
+        }
+      });
+    }
+    return new SnapshotDefinition(
+        text, layers, DefinitionRevert.trust(context, state, layout.all(), false, restricted));
   }
 
   private Layout current(String name) throws IOException {
@@ -175,7 +208,10 @@ record CloneOriginals(
 
     Layout then = new Layout();
     String definition = state.bootDefinition();
-    then.definition = definition;
+    then.state = state;
+    if (definition != null && entry.hasDefinition()) {
+      then.drives = VmConnector.factory(entry.guestAddress()).drives(definition).orElse(null);
+    }
     Set<String> writable =
         definition == null || now.shared.isEmpty()
             ? Set.of()
@@ -326,7 +362,8 @@ record CloneOriginals(
   }
 
   /// Returns the devices that have a seed, and removes them from those to clone.
-  private Set<String> findSeeds(String vm, Layout layout) throws IOException {
+  private Set<String> findSeeds(String vm, Layout layout, @Nullable SnapshotDefinition definition)
+      throws IOException {
     Set<String> found = new LinkedHashSet<>();
     for (Map.Entry<String, ResolvedDisk> disk : layout.cloned.entrySet()) {
       if (seeds.isSeed(disk.getValue())) {
@@ -334,6 +371,14 @@ record CloneOriginals(
       }
     }
     layout.cloned.keySet().removeAll(found);
+    // The seed may have been ejected since. Another definition gets only the original's media.
+    if (layout.drives != null && definition != null && definition.trust().skipsAllowList()) {
+      for (VmDisk drive : layout.drives) {
+        if (!drive.writable() && Files.exists(drive.file()) && seeds.isSeed(drive.file())) {
+          found.add(drive.device());
+        }
+      }
+    }
     try (VmSession session = connector.hypervisor(vm)) {
       for (VmDisk device : servedFiles.withLocal(session.vm())) {
         if (!device.writable()) {
@@ -349,8 +394,31 @@ record CloneOriginals(
     return found;
   }
 
+  /// Defines a clone, or only lists how its definition differs from the original's.
+  ///
+  /// @return empty for plain QEMU, for a transient domain, and for a domain that is gone unless the
+  ///   snapshot has its definition
+  Optional<List<VmCloneChange>> define(RegisteredVm vm, VmCopy copy, boolean dryRun)
+      throws IOException {
+    try (VmSession session = connector.hypervisor(vm.name())) {
+      StoredVm stored = session.vm().stored();
+      if (stored == null) {
+        return Optional.empty();
+      }
+      if (dryRun) {
+        return Optional.of(stored.previewCopy(copy));
+      }
+      stored.copy(copy);
+      return Optional.of(List.of());
+    } catch (VmGoneException _) {
+      return copy.snapshot() == null
+          ? Optional.empty()
+          : Optional.of(VmConnector.factory(vm.guestAddress()).copy(copy, dryRun));
+    }
+  }
+
   /// @param none the result for plain QEMU and for transient domains
-  <T> T withDefinition(RegisteredVm vm, T none, DefinitionCall<T> call) throws IOException {
+  private <T> T withDefinition(RegisteredVm vm, T none, DefinitionCall<T> call) throws IOException {
     try (VmSession session = connector.hypervisor(vm.name())) {
       StoredVm stored = session.vm().stored();
       return stored == null ? none : call.run(stored);

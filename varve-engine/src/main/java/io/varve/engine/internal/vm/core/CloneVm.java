@@ -25,6 +25,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.state.SavedVmState;
+import io.varve.engine.internal.store.state.StateRecord;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
@@ -211,6 +212,12 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     VmFile saved = variablesIn(state).orElse(null);
     Path original =
         saved == null ? null : connector.catalog().paths().filePath(vm, saved.name()).orElse(null);
+    if (state != null
+        && saved != null
+        && (original == null
+            || VariablesFile.isQcow2(saved.file()) != VariablesFile.isQcow2(original))) {
+      original = formerPath(state, saved).orElse(original);
+    }
     if (saved == null || original == null) {
       return List.of();
     }
@@ -218,6 +225,17 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     Path own =
         original.resolveSibling(old.contains(vm) ? old.replace(vm, clone) : clone + "-" + old);
     return List.of(new Firmware(saved.file(), original, own));
+  }
+
+  /// Where a file was when the snapshot was taken, for a VM that has another firmware now. Empty if
+  /// another host may have recorded that.
+  private Optional<Path> formerPath(SavedVmState state, VmFile saved) {
+    List<UUID> members = state.record().disks().stream().map(StateRecord.Member::disk).toList();
+    return state.record().files().stream()
+        .filter(file -> file.name().equals(saved.name()))
+        .map(VmFile::file)
+        .findFirst()
+        .filter(_ -> DefinitionRevert.isLocal(context, state, find(members)));
   }
 
   static Optional<VmFile> variablesIn(@Nullable SavedVmState state) throws IOException {

@@ -23,26 +23,23 @@ import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
-import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.state.SavedVmState;
-import io.varve.engine.internal.store.state.StateRecord;
-import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.core.RevertPlan.Step;
 import io.varve.engine.internal.vm.core.VmSnapshots.Coverage;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.vm.GivenDisk;
-import io.varve.engine.vm.NewVm;
+import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.SnapshotDefinition.Trust;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
-import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.engine.vm.VmState;
@@ -81,6 +78,9 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   /// @param pauses the guest is running, and is paused for that snapshot
   /// @param running the VM was running, so the revert powers it off
   /// @param served the disks that stay served if the definition is restored
+  /// @param restricted the caller is no administrator
+  /// @param boot see [DefinitionRevert.Planned#boot]
+  /// @param disks those that are reverted; null in an intent of release 0.4.0
   record Reverting(
       String vm,
       String snapshot,
@@ -91,7 +91,10 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
       boolean resume,
       boolean definition,
       boolean trusted,
-      List<Served> served) {}
+      List<Served> served,
+      boolean restricted,
+      boolean boot,
+      @Nullable List<UUID> disks) {}
 
   record Served(String disk, Path socket) {}
 
@@ -136,57 +139,56 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     return true;
   }
 
-  /// Checks the memory and the definition that are to be restored, and returns the changes to that
-  /// definition.
+  DefinitionRevert definitions() {
+    return new DefinitionRevert(context, connector, givenDisks);
+  }
+
+  /// Checks the memory and the definition that are to be restored, and returns the changes to the
+  /// VM's definition.
   List<VmCloneChange> check(RevertPlan plan, String snapshot, Spec spec) throws IOException {
     Machine machine = plan.machine();
-    if (!plan.steps().contains(Step.RESUME) && !plan.steps().contains(Step.DEFINE)) {
-      return List.of();
+    List<VmCloneChange> changes =
+        plan.definition() == null ? List.of() : plan.definition().preview().changes();
+    boolean resumes = plan.steps().contains(Step.RESUME);
+    if (!resumes && !plan.steps().contains(Step.DEFINE)) {
+      return changes;
     }
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
     SavedVmState state = state(machine.name(), coverage, snapshot);
     for (PoolDirectory poolDir :
-        coverage.disks().stream().map(ResolvedDisk::poolDir).distinct().toList()) {
+        machine.found().stream().map(ResolvedDisk::poolDir).distinct().toList()) {
       for (Damage damage : new KnownDamage(context).all(poolDir)) {
-        if (damage.file().startsWith(state.folder())) {
+        if (damage.file().startsWith(state.folder())
+            && (resumes || !damage.file().equals(state.memory()))) {
           throw new DamagedException(
               ProblemCode.CORRUPT_IMAGE,
               damage.file() + " does not match its checksum",
-              "Revert without --resume and --restore-definition.");
+              "Revert with --keep-definition, and without --resume.");
         }
       }
     }
     new KnownDamage(context)
         .requireIntact(
-            coverage.disks(),
+            machine.found(),
             state.contents().values().stream()
-                .filter(file -> spec.resume() || !file.equals(state.memory()))
+                .filter(file -> resumes || !file.equals(state.memory()))
                 .toList());
-    for (ResolvedDisk disk : spec.resume() ? coverage.disks() : List.<ResolvedDisk>of()) {
+    for (ResolvedDisk disk : resumes ? machine.found() : List.<ResolvedDisk>of()) {
       SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElseThrow();
       new OutsideChanges(context, disk.poolDir()).requireResumable(row.layer());
     }
-    VmFactory factory = VmConnector.factory(machine.guestAddress());
-    NewVm restored = spec.definition() ? newVm(state, coverage, spec.trusted(), List.of()) : null;
-    List<VmCloneChange> changes = restored == null ? List.of() : factory.preview(restored);
-    if ((spec.resume() || plan.steps().contains(Step.START))
+    if ((resumes || plan.steps().contains(Step.START))
         && changes.stream().anyMatch(VmCloneChange::withholdsProtection)) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "the definition of %s@%s would lack a protection, so the VM could not be started again"
               .formatted(machine.name(), snapshot),
-          "Shut it down and revert without --resume, or add --trust-definition.");
+          "Shut it down and revert without --resume, or add --trust-definition or"
+              + " --keep-definition.");
     }
-    if (spec.resume()) {
-      List<GivenDisk> served =
-          served(machine).stream()
-              .map(each -> givenDisks.given(DiskAddress.parse(each.disk), each.socket))
-              .toList();
-      factory
-          .checkResume(
-              VmRevert.memory(machine.name(), state),
-              restored,
-              restored == null ? List.of() : served)
+    if (resumes) {
+      VmConnector.factory(machine.guestAddress())
+          .checkResume(VmRevert.memory(machine.name(), state), plan.next())
           .forEach(context.config().progress()::warning);
     }
     return changes;
@@ -213,6 +215,8 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     String vm = machine.name();
     ResolvedDisk first = plan.machine().found().getFirst();
     boolean keeps = plan.steps().contains(Step.KEEP);
+    DefinitionRevert.Planned definition = plan.definition();
+    boolean defines = plan.steps().contains(Step.DEFINE);
     Reverting it =
         new Reverting(
             vm,
@@ -222,9 +226,12 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
             keeps && machine.state() == VmState.RUNNING,
             machine.runs(),
             spec.resume(),
-            spec.definition(),
+            defines,
             spec.trusted(),
-            served(machine));
+            servedAfter(machine, definition == null ? List.of() : definition.returning()),
+            spec.restricted(),
+            definition != null && definition.boot(),
+            plan.machine().found().stream().map(disk -> disk.disk().id()).toList());
     List<String> warnings = new ArrayList<>();
     List<Step> done = new ArrayList<>();
     Consumer<Steps> planned =
@@ -238,12 +245,12 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
                       () -> {
                         String problem = offline.run(keeps ? null : spec.keepAs());
                         // A restored definition places the files that the revert could not.
-                        if (problem != null && !spec.definition()) {
+                        if (problem != null && !defines) {
                           warnings.add(problem);
                         }
                         done.add(step);
                       };
-                  case DEFINE -> () -> changes.accept(define(it, List.of()));
+                  case DEFINE -> () -> changes.accept(define(it));
                   case START -> () -> factory(vm).start();
                   case RESUME -> () -> storage.resume(vm);
                   case SWITCH, SERVER_RESET, LOAD ->
@@ -310,20 +317,43 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         .toList();
   }
 
-  /// Restores the definition, which names files, and then switches the disks that are currently
-  /// served back to the server.
-  ///
-  /// @param before the disks that were served before an interrupted call
-  private List<VmCloneChange> define(Reverting it, List<Served> before) throws IOException {
+  /// A disk that returns to a VM whose disks are all served is served too, or the VM could no
+  /// longer migrate.
+  private static List<Served> servedAfter(Machine machine, List<ResolvedDisk> returning) {
+    List<Served> served = new ArrayList<>(served(machine));
+    if (machine.isServed() && !machine.exports().isEmpty()) {
+      ServedDisk model = machine.exports().getFirst();
+      for (ResolvedDisk disk : returning) {
+        Path socket =
+            model.isVhost()
+                ? VhostSockets.path(model.nbdSocket(), DiskAddress.parse(disk.address()))
+                : model.socket();
+        served.add(new Served(disk.address(), socket));
+      }
+    }
+    return served;
+  }
+
+  /// Restores the definition, which names files, and then switches the served disks that it has
+  /// back to the server.
+  private List<VmCloneChange> define(Reverting it) throws IOException {
     Machine machine = disks.of(it.vm);
     Coverage coverage = snapshots.coverage(it.vm, machine.found(), it.snapshot);
     SavedVmState state = state(it.vm, coverage, it.snapshot);
+    Trust trust =
+        DefinitionRevert.trust(context, state, machine.found(), it.trusted, it.restricted);
     Map<String, Path> sockets = new HashMap<>();
-    before.forEach(each -> sockets.put(each.disk, each.socket));
+    it.served.forEach(each -> sockets.put(each.disk, each.socket));
     served(machine).forEach(each -> sockets.put(each.disk, each.socket));
     List<VmCloneChange> changes =
-        factory(it.vm).define(newVm(state, coverage, it.trusted, state.files()));
-    for (ResolvedDisk disk : coverage.disks()) {
+        factory(it.vm).revert(definitions().reversion(machine, coverage, trust, it.boot));
+    connector.view().invalidate(it.vm);
+    Machine defined;
+    try (VmSession guest = connector.hypervisor(it.vm)) {
+      defined = disks.read(guest);
+    }
+    disks.recordDisks(defined);
+    for (ResolvedDisk disk : defined.found()) {
       Path socket = sockets.get(disk.address());
       if (socket != null) {
         givenDisks.define(it.vm, DiskAddress.parse(disk.address()), socket, true);
@@ -343,34 +373,6 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   private VmFactory factory(String vm) throws IOException {
     return VmConnector.factory(connector.catalog().require(vm).guestAddress());
-  }
-
-  private NewVm newVm(SavedVmState state, Coverage coverage, boolean trusted, List<VmFile> files)
-      throws IOException {
-    Map<String, Path> layers = new HashMap<>();
-    for (StateRecord.Member member : state.record().disks()) {
-      for (ResolvedDisk disk : coverage.disks()) {
-        if (disk.disk().id().equals(member.disk())) {
-          layers.put(member.device(), disk.poolDir().file(Layers.active(context, disk.disk())));
-        }
-      }
-    }
-    boolean local = isLocal(context, state, coverage.disks());
-    return new NewVm(
-            Objects.requireNonNull(state.definition()), layers, files, local || trusted, true)
-        .addingWithheld(trusted)
-        .withNewGeneration();
-  }
-
-  /// True if no other host can have written the state's definition.
-  static boolean isLocal(Context context, SavedVmState state, List<ResolvedDisk> disks) {
-    return !state.isReceived()
-        && disks.stream().noneMatch(disk -> isShared(context, disk.poolDir()));
-  }
-
-  private static boolean isShared(Context context, PoolDirectory poolDir) {
-    UUID pool = poolDir.row().id();
-    return context.read(tx -> ClusterRow.of(tx, pool).isPresent() || tx.members(pool).size() > 1);
   }
 
   @Override
@@ -422,10 +424,12 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   private void finish(Reverting it) throws IOException {
     // Taking the locks recovers the snapshot or revert of the disks.
-    Progress progress =
-        operations.onDisks(disks.of(it.vm).addresses(), found -> progress(it, found));
+    List<ResolvedDisk> reverted =
+        CloneVm.find(context, Objects.requireNonNullElse(it.disks, List.of()));
+    Machine machine = DefinitionRevert.including(disks.of(it.vm), reverted);
+    Progress progress = operations.onDisks(machine.addresses(), found -> progress(it, found));
     if (progress == Progress.REVERTED && it.definition) {
-      define(it, it.served);
+      define(it);
     }
     if (progress == Progress.REVERTED && it.resume) {
       storage.resume(it.vm);
@@ -435,7 +439,10 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   }
 
   private Progress progress(Reverting it, List<ResolvedDisk> all) throws IOException {
-    List<ResolvedDisk> covered = snapshots.coverage(it.vm, all, it.snapshot).disks();
+    List<ResolvedDisk> covered =
+        snapshots.coverage(it.vm, all, it.snapshot).disks().stream()
+            .filter(disk -> it.disks == null || it.disks.contains(disk.disk().id()))
+            .toList();
     if (covered.stream().anyMatch(disk -> disk.disk().activeLayer().equals(it.layer))
         || (it.keep != null && areAt(covered, it.keep))) {
       return Progress.NOT_REVERTED;

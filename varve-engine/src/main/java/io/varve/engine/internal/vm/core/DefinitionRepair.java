@@ -316,7 +316,7 @@ record DefinitionRepair(
             .map(StateRecord.Member::device)
             .filter(device -> !layers.containsKey(device))
             .toList();
-    boolean trusted = trust || ColdRevert.isLocal(context, state, own);
+    boolean trusted = trust || DefinitionRevert.isLocal(context, state, own);
     String definition = Objects.requireNonNull(state.bootDefinition());
     List<VmCloneChange> changes = new ArrayList<>();
     changes.add(

@@ -117,7 +117,8 @@ final class GroupRevert {
         && before.members().stream()
             .allMatch(each ->
                 (spec.keepAs() == null || spec.keepAs().equals(each.keep()))
-                    && (!spec.definition() || each.definition()));
+                    && (!spec.definition() || each.definition())
+                    && (spec.keepDefinition() || !each.keepDefinition()));
   }
 
   /// Ends a committed revert. Guests that it has started may have run for days, so their writes
@@ -207,14 +208,13 @@ final class GroupRevert {
         return earlier.undo();
       }
     }
+    List<ResolvedDisk> disks = new ArrayList<>();
     for (Machine machine : machines) {
-      undos.put(machine.name(), rollbacks.undo().plan(machine, target(machine.name()), spec));
+      String target = target(machine.name());
+      undos.put(machine.name(), rollbacks.undo().plan(machine, target, spec));
+      disks.addAll(VmUndo.affected(machine, rollbacks.plan(machine, target, spec.keeping(null))));
     }
-    return undos.values().stream().noneMatch(Undo::isNew)
-        ? null
-        : rollbacks
-            .undo()
-            .freeName(machines.stream().flatMap(each -> each.found().stream()).toList());
+    return undos.values().stream().noneMatch(Undo::isNew) ? null : rollbacks.undo().freeName(disks);
   }
 
   /// @param name of the snapshots that keep the replaced states, or null
@@ -263,6 +263,7 @@ final class GroupRevert {
             spec.keepAs() == null && !spec.keepsByDefault(),
             spec.restart(),
             spec.definition(),
+            spec.keepDefinition(),
             spec.trusted(),
             ids,
             layers,

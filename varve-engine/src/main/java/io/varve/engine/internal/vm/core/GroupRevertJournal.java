@@ -63,6 +63,7 @@ public record GroupRevertJournal(
       boolean discard,
       boolean restart,
       boolean definition,
+      boolean keepDefinition,
       boolean trusted,
       List<UUID> disks,
       List<UUID> layers,
@@ -84,6 +85,7 @@ public record GroupRevertJournal(
           discard,
           restart,
           definition,
+          keepDefinition,
           trusted,
           disks,
           layers,
@@ -122,6 +124,7 @@ public record GroupRevertJournal(
           + (it.keep == null ? "" : " --keep-as " + it.keep)
           + (it.discard ? " --discard" : "")
           + (it.definition ? " --restore-definition" : "")
+          + (it.keepDefinition ? " --keep-definition" : "")
           + (it.trusted ? " --trust-definition" : "");
     }
 

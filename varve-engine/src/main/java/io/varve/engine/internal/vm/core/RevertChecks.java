@@ -62,6 +62,7 @@ record RevertChecks(
       throws IOException {
     List<ResolvedDisk> disks = plan.machine().found();
     List<Step> steps = plan.steps();
+    boolean defines = steps.contains(Step.DEFINE);
     for (ResolvedDisk disk : steps.contains(Step.KEEP) ? machine.found() : disks) {
       requireChangeable(disk, spec.keepAs());
     }
@@ -96,8 +97,12 @@ record RevertChecks(
     }
     boolean powersOff =
         steps.contains(Step.POWER_OFF) || (steps.contains(Step.SWITCH) && machine.defined());
-    List<MachineDisk> next = powersOff ? atNextStart(plan.machine()) : plan.machine().disks();
-    if (steps.contains(Step.RESUME) && !spec.definition()) {
+    List<MachineDisk> next =
+        powersOff && !defines ? atNextStart(plan.machine()) : plan.machine().disks();
+    if (powersOff || steps.contains(Step.RESUME)) {
+      VmConnector.factory(machine.guestAddress()).checkStart(plan.next());
+    }
+    if (steps.contains(Step.RESUME) && !defines) {
       snapshots
           .state(disks, snapshot)
           .ifPresent(state -> VmRevert.requireSameDevices(machine.name(), state, next));
@@ -107,7 +112,7 @@ record RevertChecks(
             ? storage.checkFiles(machine.name(), disks, snapshot)
             : List.of();
     // A restored definition places the files that the revert could not.
-    return spec.definition() ? List.of() : warnings;
+    return defines ? List.of() : warnings;
   }
 
   private void requireChangeable(ResolvedDisk disk, @Nullable String keepAs) throws IOException {
@@ -126,7 +131,7 @@ record RevertChecks(
   }
 
   private void requireNoOtherUser(Machine machine, ResolvedDisk disk) {
-    if (!machine.runs()) {
+    if (!machine.runs() || machine.disk(disk).isEmpty()) {
       operations.previewing(
           DiskAddress.parse(disk.address()),
           found -> {

@@ -9,6 +9,7 @@ import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.MachineDisk;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.vm.VmReversion;
 import io.varve.engine.vm.VmRollbacks.Effect;
 import io.varve.engine.vm.VmRollbacks.Spec;
 import java.util.ArrayList;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// | VM | request | steps |
 /// |---|---|---|
-/// | any | resume or definition | `KEEP`, `POWER_OFF`, `REVERT`, `DEFINE`, `RESUME` or `START`, as needed |
+/// | any | resume, or the definition is replaced | `KEEP`, `POWER_OFF`, `REVERT`, `DEFINE`, `RESUME` or `START`, as needed |
 /// | off | other | `REVERT` |
 /// | running, to a compute snapshot | no restart | `LOAD` |
 /// | running and defined; with firmware state, served with a generation ID, or keeping a compute snapshot | restart | `POWER_OFF`, `REVERT`, `START` |
@@ -30,7 +31,12 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param machine restricted to the disks that have the snapshot
 /// @param steps empty if it is refused
-record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException refusal) {
+/// @param definition see [Target#definition]
+record RevertPlan(
+    Machine machine,
+    List<Step> steps,
+    @Nullable VarveException refusal,
+    DefinitionRevert.@Nullable Planned definition) {
   enum Step {
     /// Pauses the guest, and takes a snapshot of the current state.
     KEEP,
@@ -53,30 +59,41 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
 
   /// The facts about the snapshot that a plan depends on.
   ///
-  /// @param disks the VM's disks that have it
+  /// @param disks those that are reverted, including those that the VM gets back
   /// @param others the VM's other disks
-  /// @param othersInDefinition those of them that its definition names
   /// @param detached disks that have it, and that the VM no longer has
   /// @param hasFirmware it or the VM has UEFI variables or TPM state
   /// @param hasGenerationId the running guest has one
   /// @param isCompute it is a compute snapshot
+  /// @param definition what the VM gets; null if it keeps its own
   record Target(
       String name,
       List<ResolvedDisk> disks,
       List<ResolvedDisk> others,
-      List<ResolvedDisk> othersInDefinition,
       List<String> detached,
       boolean hasMemory,
       boolean hasDefinition,
       boolean hasFirmware,
       boolean hasGenerationId,
-      boolean isCompute) {}
+      boolean isCompute,
+      DefinitionRevert.@Nullable Planned definition) {
+    boolean differs() {
+      return definition != null && definition.preview().differs();
+    }
+
+    boolean hasReturningDisks() {
+      return definition != null && !definition.returning().isEmpty();
+    }
+  }
 
   static RevertPlan of(Machine machine, Target target, Spec request) {
     List<ExcludedDisk> omitted = new ArrayList<>();
     for (ResolvedDisk disk : target.others) {
-      omitted.add(
-          new ExcludedDisk("", disk.address() + ", which is not part of the snapshot", true));
+      String why =
+          DefinitionRevert.isLeftOut(machine, disk)
+              ? ", which is left out of reverts"
+              : ", which is not part of the snapshot";
+      omitted.add(new ExcludedDisk("", disk.address() + why, true));
     }
     for (String disk : target.detached) {
       omitted.add(new ExcludedDisk("", disk + ", which the VM no longer has", true));
@@ -84,15 +101,27 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
     Machine covered = machine.restrictedTo(target.disks, omitted);
     try {
       machine.requireNotSaved();
+      if (target.disks.isEmpty()) {
+        throw refusal(
+            "VM '%s' has no disk that a revert to @%s would change"
+                .formatted(machine.name(), target.name),
+            "Attach a disk of the snapshot, without snapshot='no'.");
+      }
       boolean loads = target.isCompute && machine.runs() && target.hasMemory;
+      boolean defines = request.definition() || target.differs();
       List<Step> steps =
-          request.definition() || (request.resume() && !loads)
-              ? restore(machine, target, request)
+          defines || (request.resume() && !loads)
+              ? restore(machine, target, request, defines)
               : revert(covered, target, request);
-      return new RevertPlan(covered, steps, null);
+      return new RevertPlan(covered, steps, null, target.definition);
     } catch (RefusedException | NotFoundException e) {
-      return new RevertPlan(covered, List.of(), e);
+      return new RevertPlan(covered, List.of(), e, null);
     }
+  }
+
+  /// What [Step#DEFINE] stores; null if the plan lacks that step.
+  @Nullable VmReversion next() {
+    return definition != null && steps.contains(Step.DEFINE) ? definition.reversion() : null;
   }
 
   /// Throws the refusal, if there is one.
@@ -128,12 +157,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
       return List.of(Step.LOAD);
     }
     if (!request.restart()) {
-      throw new RefusedException(
-          ProblemCode.VM_RUNS,
-          "VM '" + vm.name() + "' is running, and a revert requires a shutdown or a restart",
-          ("Shut it down, or reboot it from the snapshot (--restart). To inspect the snapshot"
-                  + " instead: varve clone fast %s@%s NEW.")
-              .formatted(target.disks.getFirst().address(), target.name));
+      throw needsRestart(vm, target);
     }
     // The server resets a guest only if it reverts all its disks, and no other writer reverts any.
     boolean oneWriter =
@@ -161,17 +185,31 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
               .formatted(vm.name()),
           "Shut the VM down, then run: varve vm revert " + vm.name() + "@" + target.name);
     }
-    return whileOff(vm, request);
+    return whileOff(vm, target, request, false);
+  }
+
+  private static RefusedException needsRestart(Machine vm, Target target) {
+    return new RefusedException(
+        ProblemCode.VM_RUNS,
+        "VM '" + vm.name() + "' is running, and a revert requires a shutdown or a restart",
+        ("Shut it down, or reboot it from the snapshot (--restart). To inspect the snapshot"
+                + " instead: varve clone fast %s@%s NEW.")
+            .formatted(target.disks.getFirst().address(), target.name));
   }
 
   /// A revert that restores the definition, or memory from a file.
-  private static List<Step> restore(Machine vm, Target target, Spec request) {
-    if (target.isCompute) {
+  private static List<Step> restore(Machine vm, Target target, Spec request, boolean defines) {
+    if (target.isCompute && defines && vm.runs() && !request.restart() && target.hasMemory) {
       throw refusal(
-          "%s@%s is a compute snapshot: only the running VM can load its memory, and its definition cannot be restored"
+          "%s@%s is a compute snapshot, whose memory cannot be loaded while its definition is restored"
               .formatted(vm.name(), target.name),
-          "Omit --resume and --restore-definition. A running guest resumes from the snapshot's"
-              + " memory, if it has any.");
+          "Boot the guest with --restart, or load the memory with --keep-definition.");
+    }
+    if (target.isCompute && request.resume()) {
+      throw refusal(
+          "%s@%s is a compute snapshot: only the running VM can load its memory"
+              .formatted(vm.name(), target.name),
+          "Omit --resume. A running guest resumes from the snapshot's memory, if it has any.");
     }
     if (!vm.defined()) {
       throw refusal(
@@ -179,12 +217,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
           "Shut it down, revert it without options, then see: varve vm resume --help");
     }
     if (vm.runs() && !request.resume() && !request.restart()) {
-      throw new RefusedException(
-          ProblemCode.VM_RUNS,
-          "VM '"
-              + vm.name()
-              + "' is running, and its definition can be restored only while it is off",
-          "Shut it down, or add --restart or --resume.");
+      throw needsRestart(vm, target);
     }
     if (request.resume() && !target.hasMemory) {
       throw refusal(
@@ -195,23 +228,23 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
     if (!target.hasDefinition) {
       throw noDefinition(vm.name(), target.name);
     }
-    requireSameDisks(vm.name(), target, request);
     if (request.resume()) {
-      vm.requireForMemory("Boot the guest instead, with --restart.");
+      requireSameDisks(vm, target, defines);
     }
-    return whileOff(vm, request);
+    return whileOff(vm, target, request, defines);
   }
 
-  private static List<Step> whileOff(Machine vm, Spec request) {
+  private static List<Step> whileOff(Machine vm, Target target, Spec request, boolean defines) {
     List<Step> steps = new ArrayList<>();
-    if (vm.runs() && request.keepAs() != null) {
+    // Otherwise the revert itself keeps the old state, also that of the disks that return.
+    if (vm.runs() && request.keepAs() != null && !target.isCompute && !target.hasReturningDisks()) {
       steps.add(Step.KEEP);
     }
     if (vm.runs()) {
       steps.add(Step.POWER_OFF);
     }
     steps.add(Step.REVERT);
-    if (request.definition()) {
+    if (defines) {
       steps.add(Step.DEFINE);
     }
     if (request.resume() || vm.runs()) {
@@ -220,25 +253,32 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
     return List.copyOf(steps);
   }
 
-  /// A restored definition drops disks that were added later. It must not refer to a layer of a
-  /// disk that is not reverted, because that layer is frozen by now.
-  private static void requireSameDisks(String vm, Target target, Spec request) {
+  /// A guest resumes only with the disks that it had, and only if all of them are reverted.
+  private static void requireSameDisks(Machine vm, Target target, boolean defines) {
+    String boot = "Boot the guest instead, with --restart.";
+    if (defines && target.definition != null) {
+      List<String> unreverted = target.definition.preview().unreverted();
+      if (!unreverted.isEmpty()) {
+        throw refusal(
+            "VM '%s' writes to disks that cannot be reverted with its memory: %s"
+                .formatted(vm.name(), String.join(", ", unreverted)),
+            boot);
+      }
+      return;
+    }
     if (!target.detached.isEmpty()) {
       throw refusal(
           "VM '%s' no longer has %s, which is part of @%s"
-              .formatted(vm, String.join(", ", target.detached), target.name),
-          "Attach it again, or revert without --resume and --restore-definition.");
+              .formatted(vm.name(), String.join(", ", target.detached), target.name),
+          "Attach it again, or omit --keep-definition.");
     }
-    for (ResolvedDisk disk : target.others) {
-      boolean hadIt = target.othersInDefinition.contains(disk);
-      if (hadIt || !request.definition()) {
-        throw refusal(
-            "%s is not part of %s@%s".formatted(disk.address(), vm, target.name),
-            hadIt
-                ? "Revert without --resume and --restore-definition."
-                : "Remove it from the VM, which --restore-definition does.");
-      }
+    if (!target.others.isEmpty()) {
+      throw refusal(
+          "%s is not reverted with %s@%s"
+              .formatted(target.others.getFirst().address(), vm.name(), target.name),
+          "Remove it from the VM. " + boot);
     }
+    vm.requireForMemory(boot);
   }
 
   static RefusedException noMemoryToLoad(String vm, String snapshot) {

@@ -93,7 +93,7 @@ public record VmClones(
       throws IOException {
     connector.catalog().requireListed(vm);
     disks.settle(vm);
-    CloneOriginal original = originals().find(vm, snapshot, setup.seeds() != null);
+    CloneOriginal original = originals().find(vm, snapshot, setup);
     requireFree(names);
     CloneStorage storage = CloneStorage.of(context, full, setup);
     for (ResolvedDisk disk : original.disks()) {
@@ -105,16 +105,10 @@ public record VmClones(
           names.stream().map(name -> CloneDiskNames.of(vm, disk.disk().name(), name)).toList());
     }
     // Refuses a definition that cannot be cloned before anything is created.
-    VmCopy first = new VmCopy(names.getFirst(), Map.of(), original.left(), List.of());
-    boolean stored =
-        originals()
-            .withDefinition(
-                original.entry(),
-                false,
-                definition -> {
-                  definition.previewCopy(first);
-                  return true;
-                });
+    VmCopy first =
+        new VmCopy(
+            names.getFirst(), Map.of(), original.left(), List.of(), null, original.definition());
+    boolean stored = originals().define(original.entry(), first, true).isPresent();
     if (setup.needsDefinition() && !stored) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -199,7 +193,7 @@ public record VmClones(
       snapshotter.take(batch.vm(), batch.snapshot(), VmSnapshotSpec.AUTO);
       // Only a pull finds the disks that were attached, removed or renamed since the last one.
       if (expected.entry().isMirrored()) {
-        original = originals().find(batch.vm(), batch.snapshot(), setup.seeds() != null);
+        original = originals().find(batch.vm(), batch.snapshot(), setup);
         if (!original.disks().stream().map(CloneVm.Source::of).toList().equals(batch.sources())) {
           operation.deleteSnapshot(batch, true);
           return List.of();
@@ -395,15 +389,7 @@ public record VmClones(
       return null;
     }
     operation.step("define");
-    boolean defined =
-        originals()
-            .withDefinition(
-                original.entry(),
-                false,
-                stored -> {
-                  stored.copy(copy);
-                  return true;
-                });
+    boolean defined = originals().define(original.entry(), copy, false).isPresent();
 
     operation.step("register");
     RegisteredVm entry = new RegisteredVm(copy.name(), address);
@@ -451,7 +437,6 @@ public record VmClones(
                 new VmCloneChange(
                     VmCloneChange.Kind.DROPPED, "disk " + device, "the original's cloud-init seed"))
             .toList();
-    return originals()
-        .withDefinition(original.entry(), replaced, stored -> stored.previewCopy(copy));
+    return originals().define(original.entry(), copy, true).orElse(replaced);
   }
 }

@@ -4,6 +4,7 @@ package io.varve.engine.internal.vm.core;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.Machine;
+import io.varve.engine.internal.access.machine.MachineDisk;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
@@ -30,6 +31,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Gathers the facts for a [RevertPlan], and previews or executes it.
@@ -162,7 +164,13 @@ public record VmRollbacksImpl(
         changes = cold.check(plan, snapshot, spec);
       }
       return new Preview(
-          plan.effect(), changes, plan.machine().excluded(), warnings, plan.refusal(), undo);
+          plan.effect(),
+          changes,
+          plan.machine().found().stream().map(ResolvedDisk::address).toList(),
+          plan.machine().excluded(),
+          warnings,
+          plan.refusal(),
+          undo);
     });
   }
 
@@ -194,31 +202,38 @@ public record VmRollbacksImpl(
             "revert it",
             "Add --to-original to overwrite them with the snapshot, while the VM is off.");
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
+    DefinitionRevert.Planned next = cold.definitions().plan(machine, coverage, spec);
+    List<ResolvedDisk> returning = next == null ? List.of() : next.returning();
+    List<ResolvedDisk> reverted = new ArrayList<>(coverage.disks());
+    reverted.removeIf(disk -> DefinitionRevert.isLeftOut(machine, disk));
+    reverted.addAll(returning);
+    List<String> detached = new ArrayList<>(coverage.detached());
+    returning.forEach(disk -> detached.remove(disk.address()));
     boolean isCompute =
-        new SnapshotKinds(context).of(machine.name(), coverage.disks(), snapshot)
-            == SnapshotKind.COMPUTE;
+        !reverted.isEmpty()
+            && new SnapshotKinds(context).of(machine.name(), reverted, snapshot)
+                == SnapshotKind.COMPUTE;
     SavedVmState state = coverage.state();
     boolean restores = spec.resume() || spec.definition();
-    String definition = state != null && restores ? state.definition() : null;
+    boolean hasDefinition =
+        next != null || (state != null && restores && state.definition() != null);
     boolean memory = state != null && restores && state.memory() != null;
     if (isCompute && machine.runs() && !spec.restart()) {
-      memory = SavedInside.of(context, coverage.disks(), snapshot).memoryBytes() > 0;
+      memory = SavedInside.of(context, reverted, snapshot).memoryBytes() > 0;
     }
     RevertPlan.Target target =
         new RevertPlan.Target(
             snapshot,
-            coverage.disks(),
-            coverage.excluded(),
-            coverage.excluded().stream()
-                .filter(disk -> definition != null && names(definition, disk))
-                .toList(),
-            coverage.detached(),
+            reverted,
+            machine.found().stream().filter(disk -> !reverted.contains(disk)).toList(),
+            detached,
             memory,
-            definition != null,
+            hasDefinition,
             (state != null && !state.files().isEmpty()) || (spec.restart() && hasFirmware(machine)),
             hasGenerationId(machine),
-            isCompute);
-    return RevertPlan.of(machine, target, spec);
+            isCompute,
+            next);
+    return RevertPlan.of(DefinitionRevert.including(machine, returning), target, spec);
   }
 
   private boolean hasFirmware(Machine machine) throws IOException {
@@ -241,12 +256,6 @@ public record VmRollbacksImpl(
       // Only the server still has its disks open.
       return false;
     }
-  }
-
-  private boolean names(String definition, ResolvedDisk disk) {
-    return context.read(tx -> tx.layersOfFamily(disk.disk().family())).stream()
-        .anyMatch(
-            layer -> layer.disk().equals(disk.disk().id()) && definition.contains(layer.file()));
   }
 
   @Override
@@ -276,20 +285,33 @@ public record VmRollbacksImpl(
 
   /// @param atRest the consistency of the disks if the VM is off
   Outcome run(String vm, String snapshot, Spec request, Consistency atRest) {
+    return run(vm, snapshot, request, atRest, List.of());
+  }
+
+  /// @param also the disks to revert even if the VM does not have them
+  private Outcome run(
+      String vm, String snapshot, Spec request, Consistency atRest, List<UUID> also) {
     return Problems.guard(() -> {
-      Machine machine = disks.of(vm);
+      Machine machine = DefinitionRevert.including(disks.of(vm), CloneVm.find(context, also));
       Undo undo = undo().plan(machine, snapshot, request);
       Spec spec = request.keeping(undo.keepAs());
       RevertPlan plan = checked(machine, snapshot, spec);
       List<VmCloneChange> changes = new ArrayList<>();
+      if (plan.definition() != null && plan.next() == null) {
+        changes.addAll(plan.definition().preview().changes());
+      }
+      List<UUID> reverted = plan.machine().disks().stream().map(MachineDisk::id).toList();
       Consistency stopped = machine.runs() ? Consistency.CRASH : atRest;
       ColdRevert.OfflineRevert offline =
           keepAs ->
               run(
                       vm,
                       snapshot,
-                      new Spec(null, spec.keepUntil(), false, false, false, false).keeping(keepAs),
-                      stopped)
+                      new Spec(null, spec.keepUntil(), false, false, false, false)
+                          .keeping(keepAs)
+                          .withDefinition(true, false),
+                      stopped,
+                      reverted)
                   .vm()
                   .problem();
 

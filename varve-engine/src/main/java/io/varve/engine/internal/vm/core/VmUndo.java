@@ -54,11 +54,16 @@ final class VmUndo {
     if (plan.refusal() != null) {
       return Undo.NONE;
     }
-    String unchanged = machine.runs() ? null : unchangedSince(machine, plan, target, spec);
+    String unchanged = machine.runs() ? null : unchangedSince(machine, plan, target);
     if (unchanged != null) {
       return unchanged.equals(target) ? Undo.NONE : Undo.unchangedSince(unchanged);
     }
-    return keepAs(freeName(machine.found()), machine, target, spec);
+    return keepAs(freeName(affected(machine, plan)), machine, target, spec);
+  }
+
+  /// The VM's disks, and those that the revert attaches again.
+  static List<ResolvedDisk> affected(Machine machine, RevertPlan plan) {
+    return DefinitionRevert.including(machine, plan.machine().found()).found();
   }
 
   String freeName(List<ResolvedDisk> disks) throws IOException {
@@ -125,8 +130,8 @@ final class VmUndo {
 
   /// The snapshot that has everything that the revert replaces, and no other state of any disk;
   /// null if there is none.
-  private @Nullable String unchangedSince(
-      Machine machine, RevertPlan plan, String target, Spec spec) throws IOException {
+  private @Nullable String unchangedSince(Machine machine, RevertPlan plan, String target)
+      throws IOException {
     List<ResolvedDisk> reverted = plan.machine().found();
     String name = undoSnapshots.unchangedSince(reverted.getFirst(), target);
     if (name == null) {
@@ -145,19 +150,21 @@ final class VmUndo {
       }
     }
     return coverage.disks().containsAll(reverted)
-            && !isEdited(machine.name(), coverage.state(), spec)
+            && !isEdited(machine.name(), coverage.state(), plan)
         ? name
         : null;
   }
 
   /// True if the firmware state, or a definition that the revert replaces, differs from the saved
   /// one.
-  private boolean isEdited(String vm, @Nullable SavedVmState state, Spec spec) throws IOException {
+  private boolean isEdited(String vm, @Nullable SavedVmState state, RevertPlan plan)
+      throws IOException {
     List<VmFile> files = state == null ? List.of() : state.files();
     String saved = state == null ? null : state.bootDefinition();
     RegisteredVm entry = rollbacks.connector().catalog().require(vm);
     try (VmSession session = rollbacks.connector().hypervisor(entry)) {
-      return (spec.definition() && (saved == null || session.vm().isEditedSince(saved)))
+      return (plan.steps().contains(Step.DEFINE)
+              && (saved == null || session.vm().isEditedSince(saved)))
           || VmFirmware.of(rollbacks.connector().catalog(), vm, session.vm()).differsFrom(files);
     } catch (VmGoneException _) {
       return VmFirmware.recorded(rollbacks.connector().catalog(), vm).differsFrom(files);

@@ -205,7 +205,8 @@ public record VmsImpl(
             ? null
             : context.config().clock().instant().plus(Undo.PERIOD);
     VmRollbacks.Spec plain =
-        new VmRollbacks.Spec(spec.keepAs(), until, false, spec.restart(), false, false);
+        new VmRollbacks.Spec(spec.keepAs(), until, false, spec.restart(), false, false)
+            .withDefinition(spec.keepDefinition(), false);
     return rollbacks.run(name, snapshot, plain).vm();
   }
 

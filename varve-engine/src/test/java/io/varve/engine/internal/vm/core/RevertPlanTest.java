@@ -15,6 +15,7 @@ import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.vm.ManagedSave;
+import io.varve.engine.vm.VmReversion;
 import io.varve.engine.vm.VmRollbacks.Effect;
 import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.engine.vm.VmState;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// - `served`, `mixed`: a server writes both disks, or only `b`;
 /// - `added`: `b` is newer than the snapshot; `omitted`: only its definition has `b`;
 /// - `detached`: the snapshot has a third disk; `unmanaged`: the VM writes to one in no pool;
+/// - `edited`: its definition differs; `returning`: it also gets a detached disk back;
 /// - `uefi`: the snapshot has firmware state; `genid`: the guest has a generation ID.
 class RevertPlanTest {
   @ParameterizedTest(name = "{0}: {1}")
@@ -62,6 +64,13 @@ class RevertPlanTest {
           added              | definition resume       | RESUME [POWER_OFF, REVERT, DEFINE, RESUME]
           external           | keep                    | RESUME [LOAD]
           external           | resume                  | RESUME [LOAD]
+          off edited         | keep                    | NONE [REVERT, DEFINE]
+          edited             | restart keep            | RESTART [KEEP, POWER_OFF, REVERT, DEFINE, START]
+          edited served      | restart                 | RESTART [POWER_OFF, REVERT, DEFINE, START]
+          edited added       | resume                  | RESUME [POWER_OFF, REVERT, DEFINE, RESUME]
+          edited omitted     | restart                 | RESTART [POWER_OFF, REVERT, DEFINE, START]
+          edited external    | restart keep            | RESTART [POWER_OFF, REVERT, DEFINE, START]
+          returning          | restart keep            | RESTART [POWER_OFF, REVERT, DEFINE, START]
           """)
   void plans(String facts, String options, String expected) {
     RevertPlan plan = plan(facts, options);
@@ -83,7 +92,8 @@ class RevertPlanTest {
           external no-memory | keep               | VM_RUNS
           external no-memory | resume             | VM_REFUSED
           external off       | resume             | VM_REFUSED
-          external           | definition restart | VM_REFUSED
+          edited             | keep               | VM_RUNS
+          external edited    | keep               | VM_REFUSED
           external unmanaged | keep               | VM_REFUSED
           external added     | keep               | VM_REFUSED
           external detached  | keep               | VM_REFUSED
@@ -91,8 +101,8 @@ class RevertPlanTest {
           no-memory          | resume             | VM_REFUSED
           unmanaged          | resume             | VM_REFUSED
           added              | resume             | VM_REFUSED
-          omitted            | definition restart | VM_REFUSED
-          detached           | definition restart | VM_REFUSED
+          edited omitted     | resume             | VM_REFUSED
+          detached           | resume             | VM_REFUSED
           no-definition      | resume             | FILE_NOT_FOUND
           """)
   void refuses(String facts, String options, String code) {
@@ -125,19 +135,31 @@ class RevertPlanTest {
             "s",
             partial ? List.of(a) : List.of(a, b),
             partial ? List.of(b) : List.of(),
-            facts.contains("omitted") ? List.of(b) : List.of(),
             facts.contains("detached") ? List.of("p/c") : List.of(),
             !facts.contains("no-memory"),
             !facts.contains("no-definition"),
             facts.contains("uefi"),
             facts.contains("genid"),
-            facts.contains("external")),
+            facts.contains("external"),
+            definition(facts, options)),
         new Spec(
             options.contains("keep") ? "kept" : null,
             options.contains("resume"),
             options.contains("restart"),
             options.contains("definition"),
             false));
+  }
+
+  private static DefinitionRevert.Planned definition(Set<String> facts, Set<String> options) {
+    boolean differs = facts.contains("edited") || facts.contains("returning");
+    List<String> unreverted = facts.contains("omitted") ? List.of("vdb") : List.of();
+    return differs || options.contains("definition")
+        ? new DefinitionRevert.Planned(
+            null,
+            new VmReversion.Preview(differs, List.of(), unreverted),
+            facts.contains("returning") ? List.of(disk("c", PoolKind.VIRTUAL)) : List.of(),
+            true)
+        : null;
   }
 
   private static Machine machine(Set<String> facts, ResolvedDisk a, ResolvedDisk b) {

@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.VirtInstall;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/// A revert and a clone give a VM the definition of its snapshot.
+@Tag("libvirt")
+class RevertDefinitionIT {
+  private static final String CARD =
+      "<interface type='user'><model type='virtio'/><rom enabled='no'/></interface>";
+
+  private static LibvirtDaemon daemon;
+  private LibvirtBed bed;
+
+  @BeforeAll
+  static void start() throws IOException {
+    daemon = LibvirtDaemon.start();
+  }
+
+  @AfterAll
+  static void stop() throws IOException {
+    daemon.close();
+  }
+
+  @BeforeEach
+  void createHome() throws IOException {
+    bed = new LibvirtBed(daemon);
+  }
+
+  @AfterEach
+  void removeDomains() throws IOException {
+    bed.close();
+  }
+
+  private String ok(String command) {
+    return bed.cli.ok(command.split(" ")).out();
+  }
+
+  private void define(VirtInstall machine, String devices) throws IOException {
+    bed.define(machine, "web", "<devices>" + bed.diskXml("web", "vda") + devices + "</devices>");
+  }
+
+  private void edit(UnaryOperator<String> change) throws IOException {
+    bed.store(change.apply(bed.stored("web")));
+  }
+
+  private void attach(String device) throws IOException {
+    edit(xml -> xml.replace("</devices>", device + "</devices>"));
+  }
+
+  private static String raw(Path file, String device) {
+    return LibvirtBed.diskXml(file, device).replace("qcow2", "raw");
+  }
+
+  private static String cdrom(Path file) {
+    return "<disk type='file' device='cdrom'><source file='%s'/><target dev='sdc' bus='scsi'/></disk>"
+        .formatted(file);
+  }
+
+  private void write(String disk, int value) {
+    ok("disk write %s 0 --pattern %d --length 512".formatted(disk, value));
+  }
+
+  private int read(String disk) {
+    return bed.cli.ok("disk", "read", disk, "0", "1").bytes()[0];
+  }
+
+  /// The dry run fails as the revert does, and the domain is unchanged.
+  private void requireRefused(String revert, String reason) throws IOException {
+    String before = bed.virsh("dumpxml", "web");
+    String predicted = bed.cli.refused(1, (revert + " --dry-run").split(" ")).err();
+    assertThat(predicted.replaceAll("\\s+", " ")).contains(reason);
+    assertThat(bed.cli.refused(1, (revert + " --yes").split(" ")).err()).isEqualTo(predicted);
+    assertThat(bed.virsh("dumpxml", "web")).isEqualTo(before);
+  }
+
+  @Test
+  void hardwareAndDisksComeBackAndTheRevertCanBeUndone() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb") + CARD);
+    write("data", 1);
+    ok("vm snapshot web@good");
+    String good = bed.settings("web");
+
+    write("data", 2);
+    bed.virsh("detach-disk web vdb --config; setmaxmem web 64M --config");
+    Path outside = bed.image("outside.raw");
+    attach(bed.diskXml("later", "vdb") + raw(outside, "vdc"));
+    edit(xml -> xml.replaceFirst("(?s)<interface.*?</interface>", ""));
+    write("later", 3);
+    String broken = bed.settings("web");
+    bed.start("web");
+
+    assertThat(ok("vm revert web@good --restart --dry-run"))
+        .contains("disks: p/web, p/data", "memory: 32 MiB instead of 64 MiB", "interface 52:54")
+        .contains("disk vdb: added", "disk vdb: detached", "disk vdc: detached");
+    ok("vm revert web@good --restart --keep-as broken --yes");
+    assertThat(bed.settings("web")).isEqualTo(good);
+    assertThat(bed.virsh("domblklist", "web")).contains(bed.file("data").toString());
+    assertThat(ok("vm revert web@good --restart --dry-run")).doesNotContain("would change");
+    bed.virsh("destroy", "web");
+    assertThat(read("data")).isEqualTo(1);
+
+    ok("vm revert web@broken --yes");
+    assertThat(bed.settings("web")).isEqualTo(broken);
+    assertThat(bed.stored("web")).contains(bed.file("later").toString());
+    assertThat(read("data")).isEqualTo(2);
+    assertThat(read("later")).isEqualTo(3);
+
+    ok("vm revert web@good --keep-definition --yes");
+    assertThat(bed.settings("web")).isEqualTo(broken);
+  }
+
+  @Test
+  void aListGetsSwappedAndReplacedDisksBack() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
+    bed.define("db", "<devices>" + bed.diskXml("db", "vda") + "</devices>");
+    ok("vm snapshot web,db@good");
+    String good = bed.stored("web");
+    edit(xml -> xml.replace("'vda'", "'vdx'").replace("'vdb'", "'vda'").replace("'vdx'", "'vdb'"));
+    bed.store(bed.stored("db").replace(bed.file("db").toString(), bed.disk("new").toString()));
+    bed.start("web");
+    bed.start("db");
+
+    String out = ok("vm revert web,db@good --restart --yes");
+
+    assertThat(bed.settings("web")).isEqualTo(good.replaceAll("[-0-9a-f]{36}\\.qcow2", "LAYER"));
+    assertThat(bed.virsh("domblklist", "web")).containsPattern("vda +" + bed.file("web"));
+    assertThat(bed.virsh("domblklist", "db")).contains(bed.file("db").toString());
+    ok(out.replaceFirst("(?s).*(vm revert web,db@\\S+).*", "$1") + " --restart --yes");
+    assertThat(bed.virsh("domblklist", "web")).containsPattern("vdb +" + bed.file("web"));
+    assertThat(bed.virsh("domblklist", "db")).contains(bed.file("new").toString());
+  }
+
+  @Test
+  void aMarkedDiskStaysAttachedAndUnchanged() throws IOException {
+    define(new VirtInstall(List.of("--machine", "q35")), bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@good");
+    write("data", 2);
+    edit(xml -> xml.replaceFirst("(?s)(</disk>\\s*<disk )", "$1snapshot='no' "));
+    attach(raw(bed.image("later.raw"), "vdc").replace("<disk ", "<disk snapshot='no' "));
+    String marked = bed.settings("web");
+    assertThat(ok("vm revert web@good --dry-run")).doesNotContain("would change", "would drop");
+
+    bed.virsh("setmaxmem web 64M --config");
+    String large = bed.settings("web");
+    String undo = ok("vm revert web@good --yes").replaceFirst("(?s).*(vm revert web@\\S+).*", "$1");
+
+    assertThat(bed.settings("web")).isEqualTo(marked);
+    assertThat(read("data")).isEqualTo(2);
+    ok(undo + " --yes");
+    assertThat(bed.settings("web")).isEqualTo(large);
+  }
+
+  @Test
+  void firmwareComesBackAndTheNameStays() throws IOException {
+    define(VirtInstall.UEFI.withTpm(), "");
+    bed.start("web");
+    bed.virsh("destroy", "web");
+    ok("vm snapshot web@uefi");
+    String uefi = bed.settings("web");
+    byte[] variables = Files.readAllBytes(daemon.variables("web"));
+    edit(xml -> xml.replaceAll("(?s)<(firmware|loader|nvram|tpm)\\b.*?</\\1>| firmware='efi'", ""));
+    Files.delete(daemon.variables("web"));
+    ok("vm snapshot web@bios");
+    String bios = bed.settings("web");
+
+    ok("vm clone web@uefi copy");
+    assertThat(Files.readAllBytes(daemon.variables("copy"))).isEqualTo(variables);
+    ok("vm revert web@uefi --yes");
+    assertThat(bed.settings("web").replaceAll("\\s*<nvram.*", ""))
+        .isEqualTo(uefi.replaceAll("\\s*<nvram.*", ""));
+    assertThat(Files.readAllBytes(daemon.variables("web"))).isEqualTo(variables);
+    bed.start("web");
+    ok("vm revert web@bios --restart --yes");
+    assertThat(bed.settings("web")).isEqualTo(bios);
+
+    bed.virsh("destroy web; domrename web shop; setmaxmem shop 64M --config");
+    String name = ok("vm list --json").contains("\"name\": \"shop\"") ? "shop" : "web";
+    ok("vm revert %s@bios --yes".formatted(name));
+    assertThat(bed.settings("shop")).isEqualTo(bios.replace("<name>web<", "<name>shop<"));
+  }
+
+  @Test
+  void aDiskThatCannotReturnRefusesTheRevert() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@good");
+    bed.virsh("detach-disk web vdb --config");
+
+    VirtInstall.BIOS.define(
+        daemon,
+        "other",
+        32,
+        "<devices>" + LibvirtBed.diskXml(bed.file("data"), "vda") + "</devices>");
+    requireRefused("vm revert web@good", "domain 'other' now has");
+    bed.add("other");
+    requireRefused("vm revert web@good", "another VM has that disk");
+    ok("vm remove other");
+    bed.virsh("undefine", "other");
+    ok("disk delete p/data --with-snapshots --yes");
+    requireRefused("vm revert web@good", "--keep-definition");
+    ok("vm revert web@good --keep-definition --yes");
+  }
+
+  @Test
+  void aGuestThatCouldNotStartAgainIsNotStopped() throws IOException {
+    Path iso = bed.image("install.iso");
+    define(VirtInstall.BIOS, cdrom(iso));
+    bed.start("web");
+    ok("vm snapshot web@good");
+    String plain = bed.stored("web");
+    attach("<interface type='bridge'><source bridge='absent0'/></interface>");
+    requireRefused("vm revert web@good --restart --keep-definition", "no bridge 'absent0'");
+    bed.store(plain);
+    attach(
+        "<hostdev type='usb'><source><vendor id='0xfffe'/><product"
+            + " id='0xfffe'/></source></hostdev>");
+    requireRefused("vm revert web@good --restart --keep-definition", "has no hostdev usb 0xfffe");
+    ok("vm snapshot web@usb");
+    ok("vm revert web@good --restart --yes");
+    requireRefused("vm revert web@usb --restart", "has no hostdev usb 0xfffe");
+
+    Files.delete(iso);
+    requireRefused("vm revert web@good --restart", "--eject");
+    bed.virsh("change-media web sdc --eject --config");
+    assertThat(ok("vm revert web@good --restart --yes")).contains("install.iso is missing");
+    assertThat(bed.virsh("domstate", "web")).doesNotContain("shut off");
+  }
+
+  @Test
+  void aSharedPoolNeedsNoTrustForWhatTheDomainHas() throws IOException {
+    String log =
+        "<serial type='file'><source path='%s/serial.log'/></serial>".formatted(bed.folder);
+    String display = "<graphics type='vnc' autoport='yes'/>";
+    define(VirtInstall.UEFI, CARD + log + display + cdrom(bed.image("tools.iso")));
+    ok("vm snapshot web@good");
+    ok("pool add-host p one");
+    ok("pool add-host p two");
+    String good = bed.settings("web");
+    assertThat(ok("vm revert web@good --dry-run")).doesNotContain("would change", "would drop");
+
+    bed.virsh("setmaxmem web 64M --config");
+    ok("vm revert web@good --yes");
+    assertThat(bed.settings("web").replaceAll("\\s*<nvram.*", ""))
+        .isEqualTo(good.replaceAll("\\s*<nvram.*", ""));
+
+    edit(xml -> xml.replaceFirst("(?s)<interface.*?</interface>", ""));
+    assertThat(ok("vm revert web@good --yes")).contains("dropped interface user");
+    assertThat(bed.stored("web")).doesNotContain("<interface").contains("serial.log");
+    ok("vm revert web@good --trust-definition --yes");
+    assertThat(bed.stored("web")).contains("<interface");
+  }
+
+  @Test
+  void aComputeSnapshotHasItsHardwareToo() throws IOException {
+    define(VirtInstall.BIOS, "");
+    ok("pool add-host p one");
+    ok("pool add-host p two");
+    bed.start("web");
+    ok("vm snapshot web@good --memory");
+    String good = bed.settings("web");
+    bed.virsh("setmaxmem web 64M --config");
+
+    requireRefused("vm revert web@good", "--keep-definition");
+    ok("vm revert web@good --restart --keep-as large --yes");
+    assertThat(bed.settings("web")).isEqualTo(good);
+    ok("vm revert web@large --restart --yes");
+    assertThat(bed.stored("web")).contains("65536");
+  }
+
+  @Test
+  void aDiskReturnsToAServedVmAsServed() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
+    try (TypedServer _ = bed.serve("--group", bed.group())) {
+      ok("vm serve web");
+      ok("vm snapshot web@good");
+      String good = bed.settings("web");
+      assertThat(ok("vm revert web@good --dry-run")).doesNotContain("would change", "would drop");
+      bed.virsh("detach-disk web vdb --config");
+      bed.start("web");
+
+      ok("vm revert web@good --restart --yes");
+
+      assertThat(bed.settings("web")).isEqualTo(good);
+      bed.virsh("destroy", "web");
+    }
+  }
+
+  @Test
+  void aCloneGetsTheSnapshotsHardwareEvenWithoutItsOriginal() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb") + CARD);
+    ok("vm snapshot web@good");
+    bed.virsh("setmaxmem web 64M --config");
+    edit(xml -> xml.replaceFirst("(?s)<interface.*?</interface>", ""));
+
+    ok("vm clone web@good first");
+    bed.virsh("undefine", "web");
+    ok("vm clone web@good second --start");
+
+    for (String clone : new String[] {"first", "second"}) {
+      assertThat(bed.stored(clone))
+          .contains("32768", "<interface", bed.file(clone + "-data").toString())
+          .doesNotContain("65536", bed.file("web").toString());
+    }
+  }
+}
