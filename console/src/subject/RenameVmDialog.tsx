@@ -11,9 +11,11 @@ export function RenameVmDialog({ vm }: { vm: string }) {
   const [, navigate] = useLocation();
   const [name, nameInput] = useText(vm);
   async function run() {
-    await result(api.PUT("/vms/{vm}/name", { params: { path: { vm } }, body: { name } }));
+    const { warnings } = await result(
+      api.PUT("/vms/{vm}/name", { params: { path: { vm } }, body: { name } }),
+    );
     navigate(vmUrl(name));
-    return { text: `Renamed ${vm} to ${name}.` };
+    return { text: `Renamed ${vm} to ${name}.`, warnings };
   }
   return (
     <ActionDialog
@@ -25,7 +27,7 @@ export function RenameVmDialog({ vm }: { vm: string }) {
     >
       <TextInput
         label="New name"
-        description="Its disks and its libvirt domain keep their names."
+        description="Also renames its disks, and its libvirt domain, which must be off."
         required
         data-autofocus
         name="name"

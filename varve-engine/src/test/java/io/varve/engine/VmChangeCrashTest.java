@@ -9,6 +9,7 @@ import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -61,9 +62,9 @@ class VmChangeCrashTest {
     for (boolean died = true; died; cut++) {
       try (TestBed bed = new TestBed(root.resolve("cut-" + cut));
           FakeVm _ = addStoppedVm(bed)) {
-        died = bed.diesAt(cut, varve -> Internals.of(varve).vmDirectory().rename("shop", "store"));
+        died = bed.diesAt(cut, varve -> Internals.of(varve).vmDirectory().rename("shop", "store", VmDirectory.DiskVeto.NONE));
         if (vms(bed).equals(List.of("shop"))) {
-          Internals.of(bed.varve).vmDirectory().rename("shop", "store");
+          Internals.of(bed.varve).vmDirectory().rename("shop", "store", VmDirectory.DiskVeto.NONE);
         }
 
         assertThat(vms(bed)).as("killed at step %d", cut).containsExactly("store");

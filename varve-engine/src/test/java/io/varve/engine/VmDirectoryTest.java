@@ -86,7 +86,7 @@ class VmDirectoryTest {
             .resolve(UUID.nameUUIDFromBytes("shop".getBytes(StandardCharsets.UTF_8)).toString()),
         "vm=shop\ntimeout=1000\nevery=1d\n");
 
-    vms.rename("shop", "store");
+    vms.rename("shop", "store", VmDirectory.DiskVeto.NONE);
 
     try (FakeVm _ = addShop("b")) {
       assertThat(vms.id("store")).isEqualTo(id).isNotEqualTo(vms.id("shop"));
@@ -99,7 +99,7 @@ class VmDirectoryTest {
       assertThat(Internals.of(varve).verifications().schedules())
           .extracting(each -> each.spec().vm())
           .containsExactly("store");
-      assertThatThrownBy(() -> vms.rename("store", "shop"))
+      assertThatThrownBy(() -> vms.rename("store", "shop", VmDirectory.DiskVeto.NONE))
           .isInstanceOf(AlreadyExistsException.class);
     }
   }

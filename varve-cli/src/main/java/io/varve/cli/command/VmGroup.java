@@ -150,7 +150,8 @@ final class VmGroup {
       name = "rename",
       description = {
         "Renames a VM. It keeps its id, snapshots, schedule, replication, boot tests and hooks.",
-        "Its disks and its libvirt domain keep their names."
+        "Its libvirt domain, which must be off, and the disks that are named after it get the new"
+            + " name too. Varve also follows 'virsh domrename' by itself."
       },
       footerHeading = "%nExample:%n",
       footer = "  varve vm rename shop store")
@@ -158,7 +159,7 @@ final class VmGroup {
     @Parameters(index = "0", paramLabel = "VM")
     String name = "";
 
-    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "its new name in Varve")
+    @Parameters(index = "1", paramLabel = "NEW-NAME", description = "its new name")
     String newName = "";
 
     @Override

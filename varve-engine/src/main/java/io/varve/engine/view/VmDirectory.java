@@ -5,10 +5,12 @@ import io.varve.engine.DiskAddress;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The ids, names and recorded disks of the VMs that the caller may see. Reading asks no VM.
+/// The ids, names and recorded disks of the VMs that the caller may see. Reading asks no VM, except
+/// in [#checkNames].
 public interface VmDirectory {
   /// @param disks the addresses of its disks
   /// @param lost the former addresses of its disks that no longer exist
@@ -47,10 +49,50 @@ public interface VmDirectory {
   /// The names of the VMs that had this disk when they were last reached.
   List<String> vmsOf(UUID disk);
 
-  /// Changes the name of a VM in Varve, but not in its hypervisor.
+  /// Decides whether a disk may be renamed along with its VM.
+  interface DiskVeto {
+    DiskVeto NONE = (_, _) -> Optional.empty();
+
+    /// Why the disk must keep its address, as a clause.
+    Optional<String> against(String address, String newAddress);
+  }
+
+  /// A rename that makes a VM's name agree with its hypervisor.
+  record DueRename(UUID vm, String name, String newName, Cause cause) {
+    public enum Cause {
+      DOMAIN_RENAMED,
+      /// Its domain is gone, and another one has its name.
+      DOMAIN_REPLACED,
+      /// Domains have swapped their names, so one VM needs a temporary one.
+      SWAP
+    }
+  }
+
+  /// A name that means one VM to Varve, and another domain to its hypervisor.
+  ///
+  /// @param domain the name of the VM's own domain; null if that is gone
+  /// @param otherUuid of the domain that has the name
+  /// @param suggestion a name for the VM that needs no change in the hypervisor
+  record Ambiguity(String name, @Nullable String domain, String otherUuid, String suggestion) {}
+
+  /// @param next null if no rename is due, or none is possible
+  record NameCheck(@Nullable DueRename next, List<Ambiguity> ambiguous) {}
+
+  /// Compares the names of VMs with those of their domains. Hypervisors that cannot be reached are
+  /// left out.
+  ///
+  /// @param near if these are all registered, only their hypervisors are asked
+  /// @param skipped the ids of VMs that keep their names
+  NameCheck checkNames(List<String> near, Set<UUID> skipped);
+
+  /// Renames a VM and its disks, and changes nothing in its hypervisor.
+  void rename(DueRename due, DiskVeto veto);
+
+  /// Renames a VM, its domain, and the disks that are named after it. A disk that cannot be renamed
+  /// is reported in a warning.
   ///
   /// @throws io.varve.engine.BusyException if an operation on the VM is unfinished
-  void rename(String vm, String newName);
+  void rename(String vm, String newName, DiskVeto veto);
 
   /// Names the parts of a VM's protection, as in `replication to vault`.
   ///

@@ -33,6 +33,11 @@ public interface StoredVm {
     throw new VmException("Varve cannot undefine this kind of VM", "Remove it yourself.");
   }
 
+  /// Renames a VM that is off. Its UEFI variables move along, if their file has the VM's name.
+  default void rename(String name) throws VmException {
+    throw new VmException("Varve cannot rename this kind of VM", "Rename it yourself.");
+  }
+
   /// The definition with its passwords, in the form of [NewVm#definition].
   default String definition() throws VmException {
     throw new VmException("Varve cannot read the definition of this kind of VM", "");

@@ -3,6 +3,7 @@ package io.varve.engine.vm;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -94,9 +95,11 @@ public interface VmLink {
   /// Makes the hypervisor's hook refuse to start a VM on these files.
   ///
   /// @param vm its name in Varve
+  /// @param originals the creation times of the files from before its adoption. They identify the
+  ///   VM if it is defined again with another id
   /// @return the record, whose deletion ends that; empty if there is no hook
   default Optional<Path> refuseStartOn(
-      String where, VmIdentity identity, String vm, List<Path> files) throws VmException {
+      String where, VmIdentity identity, String vm, List<Path> files, List<Instant> originals) throws VmException {
     return Optional.empty();
   }
 

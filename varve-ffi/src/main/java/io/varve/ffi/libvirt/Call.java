@@ -125,6 +125,8 @@ enum Call {
   AUTOSTART("virDomainGetAutostart", 2),
   /// `int virDomainSetAutostart(virDomainPtr domain, int autostart)`
   SET_AUTOSTART("virDomainSetAutostart", 2),
+  /// `int virDomainRename(virDomainPtr dom, const char *new_name, unsigned int flags)`
+  RENAME("virDomainRename", 3),
   /// `int virDomainUndefineFlags(virDomainPtr domain, unsigned int flags)`
   UNDEFINE("virDomainUndefineFlags", 2),
   /// `int virDomainCreate(virDomainPtr domain)`

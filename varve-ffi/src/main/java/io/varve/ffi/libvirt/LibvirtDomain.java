@@ -264,6 +264,14 @@ public final class LibvirtDomain implements AutoCloseable {
     library.number(Call.SET_AUTOSTART, domain, value);
   }
 
+  /// `virDomainRename`, for a domain that is off. This handle keeps the former name.
+  public void rename(String name) throws LibvirtException {
+    MemorySegment domain = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      library.number(Call.RENAME, domain, arena.allocateFrom(name), 0);
+    }
+  }
+
   /// `virDomainUndefineFlags`: deletes the stored definition, with what libvirt keeps beside it.
   ///
   /// @param keepNvram leaves the file with the UEFI variables

@@ -168,7 +168,10 @@ public final class Dispatcher {
       }
       trail.started();
       Handler<Q, R> checking =
-          (_, _) -> handler.handle(RequestIds.checked(request, context), context);
+          (_, _) -> {
+            new VmNameGuard(operation, request, context).run();
+            return handler.handle(RequestIds.checked(request, context), context);
+          };
       Cluster cluster = context.cluster().orElse(null);
       R result =
           limits.run(

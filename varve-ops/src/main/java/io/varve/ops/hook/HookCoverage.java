@@ -144,6 +144,16 @@ public final class HookCoverage {
   ///
   /// @throws RefusedException before any change, if another hook would stop running for it
   public void renameVm(String vm, String newName) throws IOException {
+    renameVm(vm, newName, veto -> context.internals().vmDirectory().rename(vm, newName, veto));
+  }
+
+  /// The same for a rename that the hypervisor has caused.
+  public void renameVm(VmDirectory.DueRename due) throws IOException {
+    renameVm(due.name(), due.newName(), veto -> context.internals().vmDirectory().rename(due, veto));
+  }
+
+  private void renameVm(String vm, String newName, Consumer<VmDirectory.DiskVeto> rename)
+      throws IOException {
     VmDirectory vms = context.internals().vmDirectory();
     List<String> disks =
         vms.list().stream()
@@ -151,7 +161,8 @@ public final class HookCoverage {
             .flatMap(each -> each.disks().stream())
             .toList();
     List<Hook> own = new ArrayList<>();
-    for (Hook hook : store.list(context::warn)) {
+    List<Hook> hooks = store.list(context::warn);
+    for (Hook hook : hooks) {
       HookPattern pattern = HookPattern.parse(hook.match());
       if (!pattern.matchesVm(vm) || pattern.matchesVm(newName)) {
         continue;
@@ -166,7 +177,15 @@ public final class HookCoverage {
             "Choose a name that matches '%s', or change the hook first.".formatted(hook.match()));
       }
     }
-    vms.rename(vm, newName);
+    rename.accept((disk, renamed) ->
+        hooks.stream()
+            .filter(hook -> !own.contains(hook))
+            .filter(hook -> {
+              HookPattern pattern = HookPattern.parse(hook.match());
+              return pattern.matchesStorage(disk) && !pattern.matchesStorage(renamed);
+            })
+            .findFirst()
+            .map(hook -> "hook '%s' would no longer run for it".formatted(hook.name())));
     for (Hook hook : own) {
       store.put(
           new Hook(

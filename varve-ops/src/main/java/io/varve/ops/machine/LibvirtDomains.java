@@ -7,6 +7,7 @@ import io.varve.api.Problem;
 import io.varve.api.protection.Domain;
 import io.varve.engine.VarveException;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import java.util.List;
 import java.util.Optional;
@@ -55,6 +56,21 @@ public record LibvirtDomains(OperationContext context) {
             "'%s' is the name of a registered VM, and of a different libvirt domain"
                 .formatted(name),
             "Rename the registered one: varve vm rename %s NEW-NAME".formatted(name)));
+  }
+
+  /// The same, with both domains.
+  public static ApiException ambiguous(VmDirectory.Ambiguity name) {
+    return new ApiException(
+        Problem.of(
+            422,
+            "vm-refused",
+            "'%1$s' means two VMs: Varve's VM '%1$s', whose domain is %2$s, and the libvirt domain '%1$s' (%3$s)"
+                .formatted(
+                    name.name(),
+                    name.domain() == null ? "gone" : "'" + name.domain() + "'",
+                    name.otherUuid()),
+            "Rename Varve's VM: varve vm rename %s %s. Or rename the other domain with virsh domrename."
+                .formatted(name.name(), name.suggestion())));
   }
 
   /// The addresses of the unregistered domains that have this name, or `URI#NAME`. Empty for a

@@ -164,7 +164,12 @@ final class Guest {
 
   void rename(String newName) {
     host.call(VmOperations.RENAME, new RenameVm(name, newName));
+    String former = name;
     name = newName;
+    disks.replaceAll((_, disk) ->
+        disk.equals(former) || disk.startsWith(former + "-")
+            ? newName + disk.substring(former.length())
+            : disk);
   }
 
   void renameDisk(String device, String newName) {

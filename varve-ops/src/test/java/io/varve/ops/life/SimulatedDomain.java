@@ -45,9 +45,9 @@ final class SimulatedDomain implements RunningVm {
   /// The unit of writes. It is smaller than a checksum block, so layers share blocks.
   static final int CELL = 16 << 10;
 
-  final String name;
+  volatile String name;
   final String uuid;
-  final String address;
+  volatile String address;
   final Path variables;
   @Nullable ManagedSave managedSave;
 
@@ -176,6 +176,12 @@ final class SimulatedDomain implements RunningVm {
       @Override
       public void copy(VmCopy copy) throws VmException {
         throw new VmException("a simulated domain cannot be cloned", "");
+      }
+
+      @Override
+      public void rename(String newName) {
+        address = address.substring(0, address.length() - name.length()) + newName;
+        name = newName;
       }
 
       @Override

@@ -123,15 +123,32 @@ final class DefinedFiles {
     if (hasUnnamedVariables(domain)) {
       return defaults.folders().variables(text(domain, "name"));
     }
-    Element holder =
-        Xml.descendants(domain, "os", "nvram").stream()
-            .findFirst()
-            .or(() -> writableLoader(domain))
-            .orElseThrow();
+    Element holder = holder(domain);
     return absolute(
         Xml.child(holder, "source")
             .map(source -> source.getAttribute("file"))
             .orElseGet(holder::getTextContent));
+  }
+
+  /// Changes the path in a definition that names the file of its variables.
+  static void moveVariables(Element domain, Path file) {
+    Optional<Element> varstore = varstore(domain);
+    if (varstore.isPresent()) {
+      varstore.get().setAttribute("path", file.toString());
+      return;
+    }
+    Element holder = holder(domain);
+    Xml.child(holder, "source")
+        .ifPresentOrElse(
+            source -> source.setAttribute("file", file.toString()),
+            () -> holder.setTextContent(file.toString()));
+  }
+
+  private static Element holder(Element domain) {
+    return Xml.descendants(domain, "os", "nvram").stream()
+        .findFirst()
+        .or(() -> writableLoader(domain))
+        .orElseThrow();
   }
 
   /// A flash image that has both the firmware and its variables.

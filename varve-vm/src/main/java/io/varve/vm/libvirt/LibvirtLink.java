@@ -18,6 +18,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -187,14 +188,14 @@ public final class LibvirtLink implements VmLink {
 
   @Override
   public Optional<Path> refuseStartOn(
-      String where, VmIdentity identity, String vm, List<Path> files) throws VmException {
+      String where, VmIdentity identity, String vm, List<Path> files, List<Instant> originals) throws VmException {
     String uri = DomainAddress.parse(where).uri();
     if (!InstalledHook.exists(uri)) {
       return Optional.empty();
     }
     StateFolders folders =
         list(where, "directories", connection -> StateFolders.of(uri, connection));
-    return Optional.of(new StartRecord(uri, folders, identity).write(vm, files));
+    return Optional.of(new StartRecord(uri, folders, identity).write(vm, files, originals));
   }
 
   @Override

@@ -412,6 +412,14 @@ final class LibvirtVm implements RunningVm {
     }
 
     @Override
+    public void rename(String name) throws VmException {
+      answer(() -> {
+        new DomainRename(domain, name).run();
+        return true;
+      });
+    }
+
+    @Override
     public String definition() throws VmException {
       return answer(stored::definition);
     }

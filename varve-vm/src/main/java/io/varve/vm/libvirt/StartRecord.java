@@ -7,13 +7,15 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 
 /// The file from which the hook learns a VM's former images; see `docs/format/start-record.md`.
 record StartRecord(String uri, StateFolders folders, VmIdentity domain) {
   /// Returns its path. An unchanged record is not written.
-  Path write(String vm, List<Path> files) throws VmException {
+  Path write(String vm, List<Path> files, List<Instant> originals) throws VmException {
     String uuid = domain.id();
     StringBuilder text =
         new StringBuilder("uuid %s\nname %s\nvm %s\n".formatted(uuid, domain.name(), vm));
@@ -21,6 +23,8 @@ record StartRecord(String uri, StateFolders folders, VmIdentity domain) {
         .map(Path::toString)
         .filter(file -> !file.contains("\n"))
         .forEach(file -> text.append("file ").append(file).append('\n'));
+    originals.forEach(time ->
+        text.append(String.format(Locale.ROOT, "original %d.%09d\n", time.getEpochSecond(), time.getNano())));
     try {
       Path record = folder(uri, folders).resolve(uuid);
       byte[] content = text.toString().getBytes(StandardCharsets.UTF_8);

@@ -15,6 +15,7 @@ import io.varve.engine.internal.admin.core.JobsImpl;
 import io.varve.engine.internal.admin.core.PoolsImpl;
 import io.varve.engine.internal.admin.core.UpkeepImpl;
 import io.varve.engine.internal.admin.core.VmDirectoryImpl;
+import io.varve.engine.internal.admin.core.VmRenamer;
 import io.varve.engine.internal.admin.doctor.InspectionImpl;
 import io.varve.engine.internal.admin.doctor.Rescan;
 import io.varve.engine.internal.disk.DiskComponents;
@@ -108,7 +109,7 @@ public final class AdminComponents {
 
   public VmDirectory vmDirectory(Schedules schedules) {
     return new VmDirectoryImpl(
-        store.context, access.operations, access.vmDisks, vm.protection, schedules);
+        store.context, new VmRenamer(store.context, access.operations, access.connector, access.vmDisks, disk.disks), vm.protection, schedules);
   }
 
   public SharedPools sharedPools() {

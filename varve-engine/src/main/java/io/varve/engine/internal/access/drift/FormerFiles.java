@@ -4,11 +4,13 @@ package io.varve.engine.internal.access.drift;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.row.RowType;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -58,6 +60,13 @@ public record FormerFiles(
         .filter(row -> row.created != null && row.files.indexOf(file.normalize().toString()) == 0)
         .filter(row -> Objects.equals(row.created, MirrorRow.creationOf(file.toString())))
         .isPresent();
+  }
+
+  /// When the image from before the adoption was created; empty if that is unknown.
+  public static Optional<Instant> creationOfOriginal(Context context, DiskRow disk) {
+    return context
+        .read(tx -> ROWS.in(tx, disk.pool()).get(disk.id()))
+        .map(row -> StoredValues.instant(row.created));
   }
 
   /// A full list keeps its first entry, which provisioning tools name.

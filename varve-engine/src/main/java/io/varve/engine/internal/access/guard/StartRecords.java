@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.access.guard;
 
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.drift.FormerFiles;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
@@ -9,6 +10,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 
 /// Passes the [FormerFiles] of a VM to the libvirt hook, which can read neither a home nor a pool
@@ -17,9 +19,14 @@ public record StartRecords(Context context, VmConnector connector) {
   /// Idempotent. A failure is a warning, and the next upkeep retries.
   public void publish(String name) throws IOException {
     RegisteredVm vm = connector.catalog().require(name);
-    List<Path> files =
+    List<DiskRow> disks =
         vm.drifts(context).recorded().stream()
             .flatMap(id -> context.read(tx -> tx.disk(id)).stream())
+            .toList();
+    List<Instant> originals =
+        disks.stream().flatMap(disk -> FormerFiles.creationOfOriginal(context, disk).stream()).toList();
+    List<Path> files =
+        disks.stream()
             .flatMap(disk -> FormerFiles.of(context, disk).stream())
             .distinct()
             .toList();
@@ -39,7 +46,7 @@ public record StartRecords(Context context, VmConnector connector) {
               name,
               identity == null
                   ? null
-                  : VmConnector.refuseStartOn(vm, identity, files).orElse(null));
+                  : VmConnector.refuseStartOn(vm, identity, files, originals).orElse(null));
     } catch (VmException e) {
       context.warn("libvirt could start VM '%s' on a former image".formatted(name), e);
     }

@@ -198,10 +198,13 @@ public final class VmCatalog {
 
   /// Records the identity of a VM, and the address of its guest under its current name.
   void identify(String name, String id, String guestAddress) throws IOException {
-    GuestAddress served = GuestAddress.parse(require(name).address());
+    RegisteredVm before = require(name);
+    GuestAddress served = GuestAddress.parse(before.address());
     String address =
         served == null ? guestAddress : new GuestAddress(served.server(), guestAddress).toString();
-    connections.write(connection(name).withAddress(address, id));
+    VmConnection changed = connection(name).withAddress(address, id);
+    boolean renamed = !guestAddress.equals(before.guestAddress());
+    connections.write(renamed && VmNames.hasDomainName(before) ? changed.following() : changed);
   }
 
   /// True if a connected VM had this disk when it was last reached.
@@ -328,28 +331,6 @@ public final class VmCatalog {
             .filter(each -> id.equals(Objects.requireNonNull(each.getValue().newest()).id()))
             .map(Map.Entry::getKey)
             .findFirst();
-  }
-
-  /// Renames a connected VM. Renaming the connection commits it; after a crash before that, only
-  /// other homes see the new name.
-  public void rename(String name, String newName) throws IOException {
-    if (connections.find(newName).isPresent() || isListedElsewhere(newName)) {
-      throw new AlreadyExistsException(
-          ProblemCode.VM_EXISTS,
-          "the name '" + newName + "' belongs to a VM, or to the schedule of a removed one",
-          "Choose another name.");
-    }
-    VmRecord record = record(name);
-    if (record.newest() != null) {
-      rows.writeName(record, newName);
-    }
-    context.step("vm-record", "rename");
-    connections.rename(name, newName);
-  }
-
-  private boolean isListedElsewhere(String name) throws IOException {
-    VmRecord record = unconnected().get(name);
-    return record != null && !record.isRemoved();
   }
 
   /// True if all pools of a VM are available and agree on its disks.

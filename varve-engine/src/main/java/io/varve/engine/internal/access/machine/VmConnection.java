@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 ///   rows
 /// @param mirrors null unless its disks stay outside the pools
 /// @param detached the ids of protected disks that have left the VM, until the user accepts that
+/// @param follows the VM had its domain's name when that was renamed, so its name is not a label
 record VmConnection(
     String name,
     @Nullable String address,
@@ -34,37 +35,43 @@ record VmConnection(
     @Nullable List<RecordedDisk> disks,
     @Nullable String schedule,
     Mirrors.@Nullable Settings mirrors,
-    List<UUID> detached) {
+    List<UUID> detached,
+    boolean follows) {
   private static final String NO_ID = "-";
 
   static VmConnection named(String name) {
-    return new VmConnection(name, null, null, null, List.of(), null, null, null, List.of());
+    return new VmConnection(name, null, null, null, List.of(), null, null, null, List.of(), false);
   }
 
   VmConnection withAddress(@Nullable String changed, @Nullable String newIdentity) {
     return new VmConnection(
-        name, changed, id, newIdentity, pools, disks, schedule, mirrors, detached);
+        name, changed, id, newIdentity, pools, disks, schedule, mirrors, detached, follows);
   }
 
   VmConnection withRows(UUID rows, List<VmRow.Pool> in) {
-    return new VmConnection(name, address, rows, identity, in, disks, schedule, mirrors, detached);
+    return new VmConnection(name, address, rows, identity, in, disks, schedule, mirrors, detached, follows);
   }
 
   VmConnection withDisks(@Nullable List<RecordedDisk> changed) {
     return new VmConnection(
-        name, address, id, identity, pools, changed, schedule, mirrors, detached);
+        name, address, id, identity, pools, changed, schedule, mirrors, detached, follows);
   }
 
   VmConnection withSchedule(@Nullable String changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, changed, mirrors, detached);
+    return new VmConnection(name, address, id, identity, pools, disks, changed, mirrors, detached, follows);
   }
 
   VmConnection withMirrors(Mirrors.@Nullable Settings changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, schedule, changed, detached);
+    return new VmConnection(name, address, id, identity, pools, disks, schedule, changed, detached, follows);
   }
 
   VmConnection withDetached(List<UUID> changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, schedule, mirrors, changed);
+    return new VmConnection(name, address, id, identity, pools, disks, schedule, mirrors, changed, follows);
+  }
+
+  VmConnection following() {
+    return new VmConnection(
+        name, address, id, identity, pools, disks, schedule, mirrors, detached, true);
   }
 
   String encode() {
@@ -74,6 +81,7 @@ record VmConnection(
             .with("removed", address == null ? true : null)
             .with("id", id)
             .with("uuid", identity)
+            .with("follows", follows ? true : null)
             .withList("pools", pools.stream().map(pool -> pool.id() + ":" + pool.name()).toList())
             .with("schedule", schedule);
     if (disks != null) {
@@ -129,7 +137,8 @@ record VmConnection(
                 args.flag("mirror-bitmaps"),
                 args.flag("mirror-plain"),
                 args.flag("mirror-direct")),
-        list(args, "detached").stream().map(UUID::fromString).toList());
+        list(args, "detached").stream().map(UUID::fromString).toList(),
+        args.flag("follows"));
   }
 
   /// A source may contain the separator of a list.

@@ -23,6 +23,7 @@ import io.varve.image.storage.FileKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -105,11 +106,11 @@ public final class VmConnector {
   }
 
   /// See [VmLink#refuseStartOn].
-  public static Optional<Path> refuseStartOn(RegisteredVm vm, VmIdentity identity, List<Path> files)
+  public static Optional<Path> refuseStartOn(RegisteredVm vm, VmIdentity identity, List<Path> files, List<Instant> originals)
       throws VmException {
     String address = vm.guestAddress();
     return VmLinks.of(address)
-        .refuseStartOn(address.substring(address.indexOf(':') + 1), identity, vm.name(), files);
+        .refuseStartOn(address.substring(address.indexOf(':') + 1), identity, vm.name(), files, originals);
   }
 
   /// See [VmLink#restoreNetwork].

@@ -1,44 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.core;
 
-import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
-import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.RemovedVms;
 import io.varve.engine.internal.access.machine.VmCatalog;
-import io.varve.engine.internal.access.machine.VmDisks;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
-import io.varve.engine.internal.protection.replication.source.FollowFiles;
-import io.varve.engine.internal.protection.restore.BootTestLabels;
-import io.varve.engine.internal.store.lifecycle.RemarkRow;
-import io.varve.engine.internal.store.lifecycle.RestoreRow;
-import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
-import io.varve.engine.internal.store.row.RowTable;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.text.Names;
 import io.varve.engine.view.VmDirectory;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 
 /// Implements [VmDirectory].
 public final class VmDirectoryImpl implements VmDirectory {
   private final Context context;
-  private final OperationRunner operations;
-  private final VmDisks machines;
+  private final VmRenamer renamer;
   private final VmCatalog catalog;
   private final VmMembership membership;
   private final VmProtection protection;
@@ -46,15 +33,13 @@ public final class VmDirectoryImpl implements VmDirectory {
 
   public VmDirectoryImpl(
       Context context,
-      OperationRunner operations,
-      VmDisks machines,
+      VmRenamer renamer,
       VmProtection protection,
       Schedules schedules) {
     this.schedules = schedules;
     this.protection = protection;
     this.context = context;
-    this.operations = operations;
-    this.machines = machines;
+    this.renamer = renamer;
     this.catalog = new VmCatalog(context);
     this.membership = new VmMembership(context);
   }
@@ -147,73 +132,24 @@ public final class VmDirectoryImpl implements VmDirectory {
   }
 
   @Override
-  public void rename(String vm, String newName) {
-    Names.check("VM", newName);
+  public NameCheck checkNames(List<String> near, Set<UUID> skipped) {
+    return Problems.guard(() -> renamer.names().check(near, skipped));
+  }
+
+  @Override
+  public void rename(DueRename due, DiskVeto veto) {
     Problems.guard(() -> {
-      catalog.requireListed(vm);
-      catalog.require(vm).requireIntact();
-      catalog.requireComplete(vm);
-      // Journal entries refer to a VM by its name.
-      machines.requireFinished(vm);
-      List<DiskAddress> disks =
-          membership.of(catalog.require(vm)).disks().stream()
-              .map(disk -> DiskAddress.parse(disk).diskOnly())
-              .distinct()
-              .toList();
-      if (disks.isEmpty() || catalog.id(vm).isEmpty()) {
-        throw new RefusedException(
-            ProblemCode.VM_REFUSED,
-            "VM '" + vm + "' has no known disk in a pool",
-            "Run 'varve vm remove " + vm + "', and add it under the new name.");
-      }
-      return operations
-          .includingMirrors()
-          .onDisks(disks, found -> renameLocked(vm, newName, found));
+      renamer.follow(due, veto);
+      return true;
     });
   }
 
-  /// Settings get the VM's id before the rename, and their new label after it. If that is
-  /// interrupted, the next upkeep corrects the labels that it uses.
-  private boolean renameLocked(String vm, String newName, List<ResolvedDisk> disks)
-      throws IOException {
-    catalog.require(vm);
-    if (machines.hasIntents(vm)) {
-      throw new BusyException(
-          ProblemCode.BUSY, "an operation on VM '" + vm + "' is unfinished", "Try again.");
-    }
-    for (ResolvedDisk disk : disks) {
-      RestoreRow.requireComplete(context, disk.disk());
-      if (ClusterRow.isShared(context, disk.poolDir())) {
-        throw new RefusedException(
-            ProblemCode.VM_REFUSED,
-            "VM '" + vm + "' has a disk in a shared pool, and the other hosts use its name",
-            "Run 'varve vm remove " + vm + "', and add it under the new name.");
-      }
-    }
-    BootTestLabels bootTests = new BootTestLabels(context);
-    new FollowFiles(context.config().home()).bindVms(catalog);
-    bootTests.updateSchedules();
-
-    catalog.rename(vm, newName);
-
-    context.step("vm-record", "relabel");
-    new FollowFiles(context.config().home()).bindVms(catalog);
-    bootTests.updateSchedules();
-    for (ResolvedDisk disk : disks) {
-      bootTests.relabelResults(disk.disk(), vm, newName);
-      relabelSnapshots(disk.disk(), vm, newName);
-    }
-    return true;
-  }
-
-  private void relabelSnapshots(DiskRow disk, String vm, String newName) {
-    context.write(tx -> {
-      RowTable<RemarkRow> remarks = RemarkRow.ROWS.in(tx, disk.pool());
-      for (RemarkRow row : remarks.list()) {
-        if (row.disk().equals(disk.id()) && row.mark().vm().equals(vm)) {
-          remarks.put(row.withMark(row.mark().withVm(newName)));
-        }
-      }
+  @Override
+  public void rename(String vm, String newName, DiskVeto veto) {
+    Names.check("VM", newName);
+    Problems.guard(() -> {
+      renamer.rename(vm, newName, veto);
+      return true;
     });
   }
 }
