@@ -7,6 +7,7 @@ import io.varve.api.Doc;
 import io.varve.api.Judged;
 import io.varve.api.Problem;
 import io.varve.api.disk.DeletionReport;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -16,14 +17,18 @@ public record VmDeletion(
     @Doc("The snapshot, or null for the whole VM.") @Nullable String snapshot,
     @JsonUnwrapped DeletionReport report,
     @Doc("What was not deleted.") List<ExcludedDisk> excluded,
-    @Doc("The command that deletes the libvirt definition, if that was kept.")
+    @Doc("The command that deletes the libvirt definition, if that was kept because it names no deleted disk.")
         @Nullable String undefineCommand,
     @Doc("The parts of the VM's protection that have ended.") List<String> ended,
     @Doc(
             "True if the VM's disks stay in place, and only their mirrors are affected; otherwise"
                 + " absent.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean mirrored)
+        @Nullable Boolean mirrored,
+    @Doc("True if the libvirt definition was deleted.") boolean undefined,
+    @Doc("Until when `defineVm` recovers the VM; absent if it cannot.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Instant recoverableUntil)
     implements Judged {
   @Override
   public @Nullable Problem failedPart(Record request) {

@@ -20,4 +20,6 @@ public record VmDeletionPreview(
             "True if the VM's disks stay in place, and only their mirrors are affected; otherwise"
                 + " absent.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean mirrored) {}
+        @Nullable Boolean mirrored,
+    @Doc("True if the libvirt definition would be deleted.") boolean undefines,
+    @Doc("How long the VM would stay recoverable; 0 if it would not.") long recoverableSeconds) {}

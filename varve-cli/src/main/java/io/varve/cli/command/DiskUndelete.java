@@ -11,6 +11,7 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.text.Count;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -67,13 +68,15 @@ final class DiskUndelete extends Action {
             Column.left("DELETED"),
             Column.right("SNAPSHOTS"),
             Column.left("RECOVERABLE UNTIL"),
-            Column.right("ON HOST"));
+            Column.right("ON HOST"),
+ Column.left("VM"));
     for (DeletedDisk each : list.deleted()) {
       table.row(
           each.disk(),
           each.snapshots(),
           session.time(each.until()),
-          session.size(each.allocatedBytes()));
+          session.size(each.allocatedBytes()),
+ Objects.requireNonNullElse(each.vm(), "-"));
     }
     session.answer(
         list,

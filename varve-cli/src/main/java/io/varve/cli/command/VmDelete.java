@@ -6,6 +6,7 @@ import io.varve.api.disk.DiskDeletionPreview;
 import io.varve.api.vm.DeleteGroupSnapshot;
 import io.varve.api.vm.DeleteVm;
 import io.varve.api.vm.DeleteVmSnapshot;
+import io.varve.api.vm.ExcludedDisk;
 import io.varve.api.vm.GroupDeletion;
 import io.varve.api.vm.GroupDeletionPreview;
 import io.varve.api.vm.VmDeletion;
@@ -14,7 +15,9 @@ import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.cli.UsageException;
 import io.varve.engine.text.Count;
+import io.varve.engine.text.TimeSpan;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -29,23 +32,23 @@ import picocli.CommandLine.Parameters;
     description = {
       "Deletes a snapshot of a VM, or a VM that is off.",
       "VM@NAME deletes that snapshot from all disks; the VM may be running. VM deletes its disks in"
-          + " pools with all their snapshots and saved memory, and unregisters it. Its schedule,"
+          + " pools with all their snapshots and saved memory, and its libvirt domain. Its schedule,"
           + " replication and boot tests end. Replicas, backups, disks outside pools and fast"
           + " clones stay. To only unregister a VM, use 'varve vm remove'. A list such as app,db"
           + " needs @NAME. If the disks were left in place, only their mirrors or records are"
           + " deleted.",
       "",
-      "During a grace period (--grace, or the pool's setting), 'varve disk undelete' and 'varve"
-          + " snapshot undelete' restore disks and snapshots. --undefine also deletes the libvirt"
-          + " definition, the UEFI variables and the TPM state, which cannot be restored. For a"
-          + " plain QEMU clone, the UEFI variables that 'vm clone' copied are always deleted.",
+      "A VM with a snapshot that you have taken stays recoverable for 24 hours, unless space is"
+          + " short: 'varve vm define VM' restores it with its definition, UEFI variables and TPM"
+          + " state. Any other VM, and a snapshot, is recoverable only with --grace or the pool's"
+          + " setting. --grace none frees the space at once.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm delete shop@before-upgrade",
       "  varve vm delete app,db@release-7",
       "  varve vm delete shop --dry-run",
-      "  varve vm delete shop --undefine --grace 7d",
+      "  varve vm delete shop --grace 7d",
     })
 final class VmDelete extends Action {
   private static final String DOMAIN_STAYS = "the domain and its disks stay";
@@ -53,7 +56,7 @@ final class VmDelete extends Action {
   @Parameters(paramLabel = "VM[@NAME]")
   String what = "";
 
-  @Option(names = "--undefine", description = "also delete the libvirt definition")
+  @Option(names = "--undefine", description = "delete the UEFI variables and TPM state even if a disk outside the pools stays")
   boolean undefine;
 
   @Mixin DeleteChoice choice = new DeleteChoice();
@@ -142,11 +145,17 @@ final class VmDelete extends Action {
       lines.addFirst(
           "vm %s: would delete only its mirrors; %s".formatted(preview.vm(), DOMAIN_STAYS));
     }
+    if (preview.undefines()) {
+      lines.add("  would delete its domain in libvirt");
+    }
+    if (preview.recoverableSeconds() > 0) {
+      lines.add("  would stay recoverable, and use its space, for " + recoverable(preview));
+    }
     lines.addAll(VmText.excluded("would keep", preview.excluded()));
     return lines;
   }
 
-  private String question(Session session, VmDeletionPreview preview) {
+  private static String question(Session session, VmDeletionPreview preview) {
     List<DiskDeletionPreview> disks = preview.previews();
     String notes =
         PreviewText.sentences(
@@ -183,12 +192,17 @@ final class VmDelete extends Action {
                             .map(DiskDeletionPreview::disk)
                             .collect(Collectors.joining(", ")),
                         Count.of(snapshots, "snapshot")),
-            mirrored ? "; " + DOMAIN_STAYS : undefine ? ", and its definition in libvirt" : "",
+            mirrored ? "; " + DOMAIN_STAYS : preview.undefines() ? ", and its domain in libvirt" : "",
             preview.ended().isEmpty() ? "" : " Ends " + ended(preview.ended()) + ".",
+            preview.recoverableSeconds() > 0 ? " It stays recoverable for %s.".formatted(recoverable(preview)) :
             preview.withoutGrace()
                 ? " This cannot be undone; --grace 24h keeps its %ss for a day.".formatted(noun)
                 : "",
-            notes);
+            notes + String.join("", preview.excluded().stream().filter(ExcludedDisk::writable).map(each -> " Keeps " + each.source() + ".").toList()));
+  }
+
+  private static String recoverable(VmDeletionPreview preview) {
+    return TimeSpan.display(Duration.ofSeconds(preview.recoverableSeconds()));
   }
 
   private static List<String> lines(Session session, VmDeletion deletion) {
@@ -198,7 +212,7 @@ final class VmDelete extends Action {
           "vm %s: %s"
               .formatted(
                   deletion.vm(),
-                  deletion.mirrored() == null ? "deleted" : "mirrors deleted; " + DOMAIN_STAYS));
+                  deletion.undefined() ? "deleted, with its domain" : deletion.mirrored() == null ? "deleted" : "mirrors deleted; " + DOMAIN_STAYS));
     }
     if (!deletion.ended().isEmpty()) {
       lines.add("  ended: " + ended(deletion.ended()));
@@ -208,6 +222,11 @@ final class VmDelete extends Action {
       lines.add("    " + deletion.undefineCommand());
     }
     lines.addAll(VmText.excluded("not deleted", deletion.excluded()));
+    if (deletion.recoverableUntil() != null) {
+      lines.add(
+          "  to undo, until %s: varve vm define %s"
+              .formatted(session.time(deletion.recoverableUntil()), deletion.vm()));
+    }
     return lines;
   }
 

@@ -68,6 +68,7 @@ import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmSchedules;
 import io.varve.engine.view.VmSnapshotEdits;
 import io.varve.engine.view.VmTemplates;
+import io.varve.engine.view.VmTrash;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -264,6 +265,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public VmDirectory vmDirectory() {
     return admin.vmDirectory(protection.schedules);
+  }
+
+  @Override
+  public VmTrash vmTrash() {
+    return vm.trash;
   }
 
   @Override

@@ -2,6 +2,7 @@
 package io.varve.engine.model;
 
 import java.time.Instant;
+import java.util.UUID;
 
 /// A deleted disk that is still recoverable.
 ///
@@ -10,4 +11,4 @@ import java.time.Instant;
 ///   collected
 /// @param snapshots the number of snapshots that are recovered with it
 /// @param allocatedBytes of its own files
-public record DeletedDiskView(String disk, Instant until, int snapshots, long allocatedBytes) {}
+public record DeletedDiskView(String disk, Instant until, int snapshots, long allocatedBytes, UUID id) {}

@@ -85,6 +85,8 @@ public interface Internals {
 
   VmDirectory vmDirectory();
 
+  VmTrash vmTrash();
+
   Hypervisors hypervisors();
 
   /// The dry run of an adoption into a pool that would be created in the directory `parent`.

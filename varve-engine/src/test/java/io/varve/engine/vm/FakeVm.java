@@ -409,6 +409,11 @@ public final class FakeVm implements AutoCloseable {
     public void delete() {
       FakeVmLink.VMS.remove(name);
     }
+
+    @Override
+    public void undefine() {
+      delete();
+    }
   }
 
   private final class Connection implements RunningVm {

@@ -19,6 +19,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.view.Internals;
+import io.varve.engine.view.VmTrash;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.NameFilter;
@@ -30,6 +31,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -92,10 +94,14 @@ public final class DiskQueries {
   static DeletedDiskList listDeleted(ListDeletedDisks request, OperationContext context) {
     Page<DeletedDiskView> page =
         Page.of(context.varve().disks().deleted(request.pool()), request.limit(), request.offset());
+    VmTrash trash = context.internals().vmTrash();
+    List<VmTrash.Deleted> vms =
+        trash.list().stream().filter(vm -> trash.find(vm.name()).equals(Optional.of(vm))).toList();
     return new DeletedDiskList(
         page.items().stream()
             .map(each ->
-                new DeletedDisk(each.disk(), each.until(), each.snapshots(), each.allocatedBytes()))
+                new DeletedDisk(each.disk(), each.until(), each.snapshots(), each.allocatedBytes(),
+                    vms.stream().filter(vm -> vm.disks().containsKey(each.id())).map(VmTrash.Deleted::name).findFirst().orElse(null)))
             .toList(),
         page.total());
   }

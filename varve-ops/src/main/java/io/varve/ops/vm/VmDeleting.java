@@ -16,6 +16,7 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmTrash;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.disk.Deletions;
@@ -76,18 +77,24 @@ record VmDeleting(
         disks.add(new DiskDeletionPreview(Deletions.preview(each), disk.toString(), List.of())));
     List<String> pools = disks.stream().map(disk -> Addresses.pool(disk.disk())).toList();
     VmView view = context.internals().rollbacks().inspect(vm);
+    VmTrash.Plan plan =
+        snapshot == null
+            ? context.internals().vmTrash().plan(vm, new VmDeleteSpec(grace, undefine))
+            : null;
+    Duration recoverable = plan == null ? Duration.ZERO : plan.recoverableFor();
+    warnIfFinal(plan);
     return new VmDeletionPreview(
         vm,
         snapshot,
         disks,
-        kept(view, previews.keySet()),
+        withRemains(kept(view, previews.keySet()), plan),
         snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
-        (snapshot == null || snapshots(view).noneMatch(each -> each.kind() == SnapshotKind.COMPUTE))
+        recoverable.isZero() && (snapshot == null || snapshots(view).noneMatch(each -> each.kind() == SnapshotKind.COMPUTE))
             && context.internals().poolsWithoutSpace().stream()
                 .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
                 .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
         protection(previews.keySet()),
-        isMirrored() ? Boolean.TRUE : null);
+        isMirrored() ? Boolean.TRUE : null, plan != null && plan.undefines(), recoverable.toSeconds());
   }
 
   VmDeletion run() {
@@ -96,10 +103,17 @@ record VmDeleting(
     boolean mirrored = isMirrored();
     List<String> ended =
         protection(VmResults.disksInPools(before).stream().map(DiskAddress::parse).toList());
-    Map<DiskAddress, DeleteOutcome> outcomes =
-        snapshot == null
-            ? vms.delete(vm, new VmDeleteSpec(grace, undefine))
-            : vms.delete(vm, snapshot, grace);
+    VmTrash.Plan plan = null;
+    Map<DiskAddress, DeleteOutcome> outcomes;
+    if (snapshot == null) {
+      VmTrash.Result result =
+          context.internals().vmTrash().delete(vm, new VmDeleteSpec(grace, undefine));
+      plan = result.plan();
+      outcomes = result.disks();
+      warnIfFinal(plan);
+    } else {
+      outcomes = vms.delete(vm, snapshot, grace);
+    }
     if (snapshot == null) {
       new HookCoverage(context).warnOfUnmatched();
     }
@@ -109,23 +123,46 @@ record VmDeleting(
             new Deletions.Deleted(
                 List.of(disk + (snapshot == null ? "" : "@" + snapshot)), outcome)));
     boolean stillDefined =
-        snapshot == null
-            && !undefine
-            && !mirrored
-            && VmAddresses.isLibvirt(before.address())
-            && before.program() != null;
+plan != null && plan.domainStays() && VmAddresses.isLibvirt(before.address());
     return new VmDeletion(
         vm,
         snapshot,
         Deletions.finish(
             context, deleted, background, snapshot == null ? List.of() : outcomes.keySet()),
-        kept(before, outcomes.keySet()),
+        withRemains(kept(before, outcomes.keySet()), plan),
         stillDefined
             ? VmAddresses.virsh(
                 before.address(), "undefine --snapshots-metadata --managed-save --nvram")
             : null,
         ended,
-        mirrored ? Boolean.TRUE : null);
+        mirrored ? Boolean.TRUE : null,
+        plan != null && plan.undefines(),
+        plan == null || plan.recoverableFor().isZero()
+            ? null
+            : context.internals().vmTrash().find(vm).map(VmTrash.Deleted::until).orElse(null));
+  }
+
+  private void warnIfFinal(VmTrash.@Nullable Plan plan) {
+    if (plan != null && plan.obstacle() != null) {
+      context.warn("VM '%s' cannot be kept for a recovery: %s".formatted(vm, plan.obstacle()));
+    }
+  }
+
+  /// Adds what stays of a whole VM besides its disks outside the pools.
+  private static List<ExcludedDisk> withRemains(
+      List<ExcludedDisk> kept, VmTrash.@Nullable Plan plan) {
+    if (plan == null) {
+      return kept;
+    }
+    List<String> remains = new ArrayList<>();
+    plan.formerDisks().forEach(disk -> remains.add(disk + ", which has left the VM"));
+    plan.files().forEach(file -> remains.add("the firmware state " + file));
+    if (!plan.clones().isEmpty()) {
+      remains.add("the data that its clones share: " + String.join(", ", plan.clones()));
+    }
+    return Stream.concat(
+            kept.stream(), remains.stream().map(each -> new ExcludedDisk(null, each, true)))
+        .toList();
   }
 
   private boolean isMirrored() {

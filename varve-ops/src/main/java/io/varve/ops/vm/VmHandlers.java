@@ -39,6 +39,7 @@ import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmTrash;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
@@ -57,6 +58,7 @@ import io.varve.ops.snapshot.Remarks;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -300,8 +302,29 @@ public final class VmHandlers {
   }
 
   private static DefinedVm define(DefineVm request, OperationContext context) {
+    List<VmCloneChange> changes = new ArrayList<>(recover(request, context));
     context.internals().poolsOfVm(request.vm()).forEach(context::concerns);
-    return new DefinedVm(request.vm(), VmResults.changes(definitionChanges(request, context)));
+    if (changes.isEmpty() || context.internals().vmDirectory().guest(request.vm()).isPresent()) {
+      changes.addAll(definitionChanges(request, context));
+    }
+    return new DefinedVm(request.vm(), VmResults.changes(changes));
+  }
+
+  /// Undeletes and registers the deleted VM of that name, if there is no other one.
+  private static List<VmCloneChange> recover(DefineVm request, OperationContext context) {
+    VmTrash trash = context.internals().vmTrash();
+    VmTrash.Deleted deleted =
+        request.list() || request.accept() ? null : trash.find(request.vm()).orElse(null);
+    if (deleted == null) {
+      return List.of();
+    }
+    List<String> disks = trash.recover(deleted);
+    context.warn(
+        "the delete has ended any protection of VM '%s'; see 'varve vm protect --help'"
+            .formatted(request.vm()));
+    return disks.stream()
+        .map(disk -> new VmCloneChange(VmCloneChange.Kind.CHANGED, "disk " + disk, "recovered"))
+        .toList();
   }
 
   private static List<VmCloneChange> definitionChanges(DefineVm request, OperationContext context) {

@@ -185,6 +185,11 @@ final class SimulatedDomain implements RunningVm {
       }
 
       @Override
+      public void undefine() {
+        delete();
+      }
+
+      @Override
       public void delete() {
         undefine.accept(SimulatedDomain.this);
       }

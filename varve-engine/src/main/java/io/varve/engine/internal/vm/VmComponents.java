@@ -32,6 +32,7 @@ import io.varve.engine.internal.vm.core.VmSnapshotEditsImpl;
 import io.varve.engine.internal.vm.core.VmSnapshots;
 import io.varve.engine.internal.vm.core.VmSnapshotter;
 import io.varve.engine.internal.vm.core.VmStateCapture;
+import io.varve.engine.internal.vm.core.VmTrashImpl;
 import io.varve.engine.internal.vm.core.VmViews;
 import io.varve.engine.internal.vm.core.VmsImpl;
 import io.varve.engine.internal.vm.intake.AddSnapshot;
@@ -54,6 +55,7 @@ import io.varve.engine.serve.GuestHost;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmSnapshotEdits;
+import io.varve.engine.view.VmTrash;
 
 /// Wires the operations on VMs, for one view of the engine, and registers them for recovery.
 public final class VmComponents {
@@ -62,6 +64,7 @@ public final class VmComponents {
   public final MirrorDisks mirrorDisks;
   public final AdoptDisks adopt;
   public final VmsImpl vms;
+  public final VmTrash trash;
   public final VmGroupsImpl groups;
   public final DiskHost diskHost;
   public final GuestHost guestHost;
@@ -212,10 +215,12 @@ public final class VmComponents {
                 disk.disks,
                 vmDisks,
                 vmSnapshots,
-                protection),
+                protection,
+                snapshotter),
             vmSnapshots,
             disk.diskMoments,
             protection);
+    trash = new VmTrashImpl(context, connector, vms.deletes(), disk.disks.deleted());
     groups = new VmGroupsImpl(vms, journal);
     diskHost =
         new DiskHostImpl(

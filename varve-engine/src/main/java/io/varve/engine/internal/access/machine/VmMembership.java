@@ -71,7 +71,8 @@ public final class VmMembership {
     return new VmDirectory.Listing(vm.name(), disks, lost);
   }
 
-  private Optional<String> address(UUID id) {
+  /// The address of a disk; empty if it does not exist.
+  public Optional<String> address(UUID id) {
     return context.read(tx ->
         tx.disk(id)
             .flatMap(disk -> tx.pool(disk.pool()).map(pool -> pool.name() + "/" + disk.name())));

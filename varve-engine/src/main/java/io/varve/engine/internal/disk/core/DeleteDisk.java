@@ -85,6 +85,15 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
         fate.kept.isEmpty() ? How.REMOVED : How.RETIRED, freed, 0, 0, 0, true, 0, List.of(), notes);
   }
 
+  /// Refuses a disk with a layer that another domain or an untracked file needs.
+  public void requireNoOtherReaders(ResolvedDisk found) throws IOException {
+    List<LayerRow> doomed = fate(found.disk()).doomed;
+    for (LayerRow layer : doomed) {
+      UnknownReaders.requireNoneOn(context, found.poolDir(), layer);
+    }
+    UnknownReaders.of(context, found.poolDir()).requireNone(doomed);
+  }
+
   /// Checks, before any change, that all files whose headers will be updated exist.
   static void requireThere(PoolDirectory poolDir, List<LayerRow> layers) throws IOException {
     for (LayerRow layer : layers) {

@@ -30,7 +30,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Manages deleted disks and their snapshots during the undelete period. Their layers follow the
@@ -95,7 +99,7 @@ public record DeletedDisks(
               each.poolDir.row().name() + "/" + each.top.name(),
               Instant.ofEpochMilli(each.top.untilMillis()),
               each.snapshots.size(),
-              bytes);
+              bytes, each.top.snapshot());
         })
         .toList();
   }
@@ -134,7 +138,40 @@ public record DeletedDisks(
 
   /// Undeletes a disk. If several have the name, chooses the one that expires last.
   DiskView undelete(DiskAddress address, @Nullable String newName) throws IOException {
-    Deleted first = require(address);
+    return undelete(() -> require(address), address, newName);
+  }
+
+  /// Undeletes the disk with this id.
+  public DiskView undelete(UUID disk, DiskAddress address, String name) throws IOException {
+    return undelete(() -> withId(disk).orElseThrow(() -> notRecoverable(address)), address, name);
+  }
+
+  private Optional<Deleted> withId(UUID disk) {
+    return find(null).stream().filter(each -> each.top.snapshot().equals(disk)).findFirst();
+  }
+
+  /// The ids of all deleted disks that can be undeleted.
+  public Set<UUID> ids() {
+    return find(null).stream().map(each -> each.top.snapshot()).collect(Collectors.toSet());
+  }
+
+  /// Ends the undelete period of a disk. Does nothing if it is not a deleted disk.
+  public void discard(UUID disk) throws IOException {
+    Deleted found = withId(disk).orElse(null);
+    if (found != null) {
+      try (PoolLocks.Held _ = context.locks().exclusive(found.poolDir, found.family)) {
+        journal.recover(found.poolDir, found.family);
+        if (there(found) == null) {
+          reaper.endGraces(found.poolDir, found.family, (_, layer) -> layer.disk().equals(disk));
+          reaper.collect(found.poolDir, found.family, false);
+        }
+      }
+    }
+  }
+
+  private DiskView undelete(Supplier<Deleted> wanted, DiskAddress address, @Nullable String newName)
+      throws IOException {
+    Deleted first = wanted.get();
     PoolDirectory poolDir = first.poolDir;
     try (PoolLocks.Held _ = context.locks().exclusive(poolDir, first.family)) {
       journal.recover(poolDir, first.family);
@@ -142,7 +179,7 @@ public record DeletedDisks(
       if (back != null) {
         return diskViews.of(back);
       }
-      Deleted now = require(address);
+      Deleted now = wanted.get();
       if (!now.top.equals(first.top) || !now.family.equals(first.family)) {
         throw new RefusedException(
             ProblemCode.CONFLICT, "'" + address + "' was modified concurrently", "Try again.");
@@ -184,10 +221,13 @@ public record DeletedDisks(
     }
     return named.stream()
         .max(Comparator.comparingLong(each -> each.top.untilMillis()))
-        .orElseThrow(() ->
-            new NotFoundException(
-                ProblemCode.DISK_NOT_FOUND,
-                "no deleted disk '" + address.diskOnly() + "' is recoverable",
-                "List recoverable disks: varve disk list --deleted"));
+        .orElseThrow(() -> notRecoverable(address));
+  }
+
+  private static NotFoundException notRecoverable(DiskAddress address) {
+    return new NotFoundException(
+        ProblemCode.DISK_NOT_FOUND,
+        "no deleted disk '" + address.diskOnly() + "' is recoverable",
+        "List recoverable disks: varve disk list --deleted");
   }
 }

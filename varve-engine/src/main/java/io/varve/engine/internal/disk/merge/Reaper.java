@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes storage snapshots and collects retired layers.
@@ -285,12 +286,18 @@ public final class Reaper {
   /// Retires the deleted snapshots whose undelete period ends at or before `moment`. The caller
   /// holds the family's lock.
   public void endGraces(PoolDirectory poolDir, UUID family, long moment) throws IOException {
+    endGraces(poolDir, family, (row, _) -> row.untilMillis() <= moment);
+  }
+
+  /// The same for the deleted snapshots and disks that a filter selects.
+  public void endGraces(PoolDirectory poolDir, UUID family, BiPredicate<DeletedRow, LayerRow> ended)
+      throws IOException {
     List<Due> due = new ArrayList<>();
     context.write(tx -> {
       due.clear();
       for (DeletedRow row : tx.deletedSnapshots(poolDir.row().id())) {
         LayerRow layer = Layers.require(tx, row.layer());
-        if (row.untilMillis() <= moment && layer.family().equals(family)) {
+        if (ended.test(row, layer) && layer.family().equals(family)) {
           String disk = tx.disk(layer.disk()).map(own -> own.name() + "@").orElse("");
           due.add(new Due(row, layer, disk + row.name()));
         }

@@ -37,6 +37,7 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.view.NameWithId;
+import io.varve.engine.view.VmTrash;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
@@ -70,7 +71,8 @@ public record VmDeletes(
     DisksImpl diskOperations,
     VmDisks disks,
     VmSnapshots states,
-    VmProtection protection) {
+    VmProtection protection,
+    VmSnapshotter snapshotter) {
 
   Map<DiskAddress, DeletePreview> previewState(String vm, String snapshot) throws IOException {
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
@@ -165,6 +167,12 @@ public record VmDeletes(
     return previews;
   }
 
+  VmTrash.Plan plan(String vm, VmDeleteSpec spec) throws IOException {
+    connector.catalog().requireListed(vm);
+    RegisteredVm entry = connector.catalog().require(vm);
+    return new VmDeletePlanner(this, entry, disksOfStoppedVm(entry), spec).plan();
+  }
+
   /// A disk that cannot be read can still be deleted.
   private DeletePreview preview(DiskAddress disk) {
     try {
@@ -177,7 +185,7 @@ public record VmDeletes(
 
   /// Ends the protection. Deletes the disks, then the definition and the files that Varve created,
   /// and the VM's record last, so that an interrupted delete can be repeated.
-  Map<DiskAddress, DeleteOutcome> delete(String vm, VmDeleteSpec spec) throws IOException {
+  VmTrash.Result delete(String vm, VmDeleteSpec spec) throws IOException {
     if (spec.grace() != null) {
       SnapshotTrash.requirePossible(spec.grace());
     }
@@ -189,7 +197,7 @@ public record VmDeletes(
     }
   }
 
-  private Map<DiskAddress, DeleteOutcome> delete(RegisteredVm entry, VmDeleteSpec spec)
+  private VmTrash.Result delete(RegisteredVm entry, VmDeleteSpec spec)
       throws IOException {
     String vm = entry.name();
     disks.settle(vm);
@@ -203,11 +211,12 @@ public record VmDeletes(
       requireNotShared(vm, disk);
       diskOperations.requireDeletableWithVm(disk);
       diskOperations.requireGrace(disk, spec.grace());
+      diskOperations.deleteDisk().requireNoOtherReaders(disk);
     }
     operations.requireNoGuest(own);
     if (spec.undefine()) {
       entry.requireOwned("undefine it");
-      undefine(vm, false);
+      requireDefinition(vm);
       if (own.isEmpty() && !disks.recordedDisks(entry).isEmpty()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
@@ -215,6 +224,13 @@ public record VmDeletes(
             "Omit --undefine.");
       }
     }
+    if (!entry.isMirrored() && !own.isEmpty() && entry.vmId() == null) {
+      // This gives it an id, by which it is recovered.
+      connector.catalog().recordDisks(vm, own.stream().map(ResolvedDisk::address).toList());
+    }
+    VmDeletePlanner planner = new VmDeletePlanner(this, connector.catalog().require(vm), own, spec);
+    planner.save();
+    VmTrash.Plan plan = planner.plan();
     if (entry.isMirrored()) {
       MirrorRelease.cleanDomain(context, connector, entry);
       MirrorRelease.unmark(context, own);
@@ -227,10 +243,10 @@ public record VmDeletes(
       boolean empty =
           entry.isDirect() && context.read(tx -> tx.snapshots(disk.disk().id())).isEmpty();
       outcomes.put(
-          address, diskOperations.delete(address, true, empty ? Duration.ZERO : spec.grace()));
+          address, diskOperations.delete(address, true, empty ? Duration.ZERO : planner.grace(disk)));
     }
-    if (spec.undefine()) {
-      undefine(vm, true);
+    if (plan.undefines()) {
+      undefine(vm, !plan.files().isEmpty());
     }
     for (Path file : connector.catalog().paths().createdFiles(vm)) {
       if (!Files.exists(file) || !ImageUse.of(file).read()) {
@@ -238,7 +254,7 @@ public record VmDeletes(
       }
     }
     connector.catalog().forget(vm);
-    return outcomes;
+    return new VmTrash.Result(plan, outcomes);
   }
 
   /// Completes an interrupted delete of the disk, whose files the VM's definition may no longer
@@ -258,23 +274,29 @@ public record VmDeletes(
     }
   }
 
-  /// @param now false to only check that it is possible
-  private void undefine(String vm, boolean now) throws IOException {
+  private void undefine(String vm, boolean keepFirmware) throws IOException {
     try (VmSession session = connector.hypervisor(vm)) {
       StoredVm stored = session.vm().stored();
-      if (stored == null) {
-        throw noDefinition(vm);
-      }
-      if (now) {
+      if (stored != null && keepFirmware) {
+        stored.undefine();
+      } else if (stored != null) {
         stored.delete();
       }
-    } catch (VmGoneException e) {
-      if (!now) {
-        throw new RefusedException(
-            ProblemCode.VM_REFUSED,
-            "there is no stored definition of VM '%s': %s".formatted(vm, e.getMessage()),
-            "Omit --undefine.");
+    } catch (VmGoneException _) {
+      // Another program has undefined it meanwhile.
+    }
+  }
+
+  private void requireDefinition(String vm) throws IOException {
+    try (VmSession session = connector.hypervisor(vm)) {
+      if (session.vm().stored() == null) {
+        throw noDefinition(vm);
       }
+    } catch (VmGoneException e) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "there is no stored definition of VM '%s': %s".formatted(vm, e.getMessage()),
+          "Omit --undefine.");
     }
   }
 

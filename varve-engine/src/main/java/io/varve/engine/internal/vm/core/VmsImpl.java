@@ -229,7 +229,7 @@ public record VmsImpl(
 
   @Override
   public Map<DiskAddress, DeleteOutcome> delete(String name, VmDeleteSpec spec) {
-    return Problems.guard(() -> deletes.delete(name, spec));
+    return Problems.guard(() -> deletes.delete(name, spec).disks());
   }
 
   @Override
