@@ -212,7 +212,6 @@ test("tests and restores a replica, and starts, stops and deletes the new VM", a
 
   await expect(button(page, "Start")).toBeVisible();
   await choose(page, "Delete VM");
-  await page.getByLabel("Also delete its libvirt definition").check();
   await submit(page);
   expect(await libvirt.virsh("list", "--all", "--name")).not.toContain("web-restored");
 });

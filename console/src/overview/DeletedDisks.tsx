@@ -2,7 +2,7 @@
 import { useQuery } from "@tanstack/react-query";
 import { api, resultWith } from "../api/client";
 import { count } from "../format/units";
-import { undeleteDisk } from "../subject/undo";
+import { recoverVm, undeleteDisk } from "../subject/undo";
 import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Bytes, Card, Time } from "../ui/page";
@@ -21,7 +21,7 @@ export function DeletedDisks() {
       <Loaded query={query}>
         {({ deleted }) => (
           <ul className="rows">
-            {deleted.map(({ disk, snapshots, allocatedBytes, until }) => (
+            {deleted.map(({ disk, snapshots, allocatedBytes, until, vm }) => (
               <li key={`${disk} ${until}`}>
                 <div className="grow">
                   <div className="name">{disk}</div>
@@ -30,7 +30,11 @@ export function DeletedDisks() {
                     <Time value={until} />.
                   </div>
                 </div>
-                <ActionButton onClick={() => perform(() => undeleteDisk(disk))}>Undo</ActionButton>
+                <ActionButton
+                  onClick={() => perform(() => (vm ? recoverVm(vm) : undeleteDisk(disk)))}
+                >
+                  {vm ? `Recover VM ${vm}` : "Undo"}
+                </ActionButton>
               </li>
             ))}
           </ul>

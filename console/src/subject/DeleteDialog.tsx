@@ -13,7 +13,7 @@ import { useFlag } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { DeletePreview, previewQuery } from "./DeletePreview";
 import { disksOf, storedParts, usePool } from "./subject";
-import { address, type Part, reference, undeleteDisk, undeleteSnapshots } from "./undo";
+import { address, type Part, recoverVm, reference, undeleteDisk, undeleteSnapshots } from "./undo";
 
 const DISK = "/pools/{pool}/disks/{disk}";
 const VM_DISKS = "/vms/{vm}/disks";
@@ -171,8 +171,7 @@ export function DeleteDiskDialog({ disk }: { disk: string }) {
 
 export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   const [, navigate] = useLocation();
-  const [grace, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
-  const [undefine, undefineInput] = useFlag();
+  const [chosen, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
   const path = { vm: vm.name };
   const what = vm.mirrored ? `the ${storedParts(vm)} of ${vm.name}` : vm.name;
   const query = useQuery({
@@ -181,11 +180,13 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
     queryFn: () =>
       resultWith("previews", api.DELETE(VM_DISKS, { params: { path, query: { dryRun: true } } })),
   });
+  // Unlike an explicit grace period, the default one ends early if space is short.
+  const grace = chosen !== "none" && query.data?.recoverableSeconds ? undefined : chosen;
 
   async function run() {
     const done = await resultWith(
       "deletions",
-      longApi.DELETE(VM_DISKS, { params: { path, query: { grace, undefine } } }),
+      longApi.DELETE(VM_DISKS, { params: { path, query: { grace } } }),
     );
     if (done.failure)
       return {
@@ -201,6 +202,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
         ...heldWarning(done.heldBytes),
         ...(done.warnings ?? []),
       ],
+      undo: done.recoverableUntil ? () => recoverVm(vm.name) : undefined,
     };
   }
 
@@ -213,16 +215,17 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
       }
       submitLabel="Delete"
       destructive
-      command={command("vm delete", vm.name, option("--grace", grace), undefine && "--undefine")}
+      command={command("vm delete", vm.name, option("--grace", grace))}
       ready={query.isSuccess}
       run={run}
     >
       <Loaded query={query}>
-        {({ previews, memoryBytes, excluded, ended }) => (
+        {({ previews, memoryBytes, excluded, ended, undefines }) => (
           <>
             {vm.mirrored && <Note tone="info">The VM and its own disks are not changed.</Note>}
             <Note tone="bad">
-              Deletes {previews.map(({ disk }) => disk).join(", ")}. Replicas and backups stay
+              Deletes {previews.map(({ disk }) => disk).join(", ")}
+              {undefines && ", and its libvirt domain"}. Replicas and backups stay
               {excluded.map(({ source }) => `, and so does ${source}`)}.
               {ended.length > 0 && ` Ends ${ended.join(", ")}.`}
             </Note>
@@ -231,14 +234,6 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
         )}
       </Loaded>
       {graceField}
-      {!vm.address.startsWith("qmp:") && !vm.mirrored && (
-        <Checkbox
-          label="Also delete its libvirt definition"
-          name="undefine"
-          description="With its UEFI variables and TPM state. An undo recovers only the disks."
-          {...undefineInput}
-        />
-      )}
     </ActionDialog>
   );
 }

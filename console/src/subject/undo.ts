@@ -38,6 +38,13 @@ export async function undeleteSnapshots(parts: Part[]): Promise<Notice> {
   return { text: `Recovered ${count(new Set(parts.map((part) => part.name)).size, "snapshot")}.` };
 }
 
+export async function recoverVm(vm: string): Promise<Notice> {
+  const { warnings } = await result(
+    api.POST("/vms/{vm}/define", { params: { path: { vm } }, body: {} }),
+  );
+  return { text: `Recovered the VM ${vm}.`, warnings };
+}
+
 export async function undeleteDisk(disk: string): Promise<Notice> {
   const params = { path: diskPath(disk) };
   const { warnings } = await result(

@@ -13,6 +13,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -38,7 +39,7 @@ class VmChangeCrashTest {
 
   @Test
   void aKilledDeleteCanBeRepeated() throws IOException {
-    VmDeleteSpec spec = new VmDeleteSpec(null, false);
+    VmDeleteSpec spec = new VmDeleteSpec(Duration.ZERO, false);
     int cut = 0;
     for (boolean died = true; died; cut++) {
       try (TestBed bed = new TestBed(root.resolve("cut-" + cut));

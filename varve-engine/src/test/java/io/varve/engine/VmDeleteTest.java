@@ -7,16 +7,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.internal.store.journal.Args;
+import io.varve.engine.model.DeletedDiskView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.FakeVm;
 import io.varve.image.qcow2.format.Header;
+import io.varve.testkit.ScratchFileSystem;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -91,7 +94,7 @@ class VmDeleteTest {
   void aVmGoesWithItsDisksAndItsDefinition() throws IOException {
     vm.shutDown();
     assertThat(bed.varve.vms().previewDelete("shop")).containsOnlyKeys(at("p/a"), at("p/b"));
-    bed.varve.vms().delete("shop", new VmDeleteSpec(null, true));
+    bed.varve.vms().delete("shop", new VmDeleteSpec(Duration.ZERO, false));
 
     assertThat(bed.varve.vms().list()).isEmpty();
     assertThat(bed.varve.disks().list(null)).isEmpty();
@@ -119,6 +122,31 @@ class VmDeleteTest {
     assertThat(bed.varve.vms().previewDelete("shop")).hasSize(2);
     bed.varve.vms().delete("shop", VmDeleteSpec.PLAIN);
     assertThat(bed.varve.disks().list(null)).isEmpty();
+  }
+
+  @Test
+  void onlyTheDefaultGracePeriodEndsIfSpaceIsShort() throws IOException {
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(root, 64 << 20);
+        TestBed own = new TestBed(small.root()).withPool()) {
+      for (String name : List.of("default", "explicit")) {
+        own.withDisk(name, BLOCK);
+        try (FakeVm guest = new FakeVm(name + root.getFileName(), own.varve.disks().path(at(name)))) {
+          own.varve.vms().add(name, guest.address());
+          own.varve.vms().snapshot(name, "one", VmSnapshotSpec.PLAIN);
+        }
+        Duration grace = name.equals("explicit") ? Duration.ofHours(1) : null;
+        own.varve.vms().delete(name, new VmDeleteSpec(grace, false));
+      }
+          own.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
+      assertThat(own.varve.disks().deleted(null)).hasSize(2);
+
+      small.fill();
+          own.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
+
+      assertThat(own.varve.disks().deleted(null))
+          .extracting(DeletedDiskView::disk)
+          .containsExactly("p/explicit");
+    }
   }
 
   /// Varve dies between the disks; nothing tells of the VM but what it had last.

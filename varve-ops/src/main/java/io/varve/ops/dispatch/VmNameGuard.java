@@ -36,7 +36,7 @@ record VmNameGuard(Operation<?, ?> operation, Record request, OperationContext c
   private static final Set<String> STEPS = Set.of("orderOpenDisks", "prepareMigration", "finishMigration", "abortMigration", "snapshotAtOwner", "runSnapshotHooks");
 
   /// They end or continue the protection of a VM whose domain is gone.
-  private static final Set<String> FOR_MISSING_DOMAIN = Set.of("protectVm", "unprotectVm", "removeSchedule", "forgetCopy", "unscheduleVerification");
+  private static final Set<String> FOR_MISSING_DOMAIN = Set.of("defineVm", "protectVm", "unprotectVm", "removeSchedule", "forgetCopy", "unscheduleVerification");
 
   void run() throws IOException {
     List<NameWithId> vms = STEPS.contains(operation.id()) ? List.of() : namedVms();

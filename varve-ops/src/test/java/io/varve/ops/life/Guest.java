@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -163,13 +164,13 @@ final class Guest {
   }
 
   void rename(String newName) {
+    Map<String, UUID> ids = new TreeMap<>();
+    disks.keySet().forEach(device -> ids.put(device, host.varve.disks().show(address(device)).id()));
     host.call(VmOperations.RENAME, new RenameVm(name, newName));
-    String former = name;
     name = newName;
-    disks.replaceAll((_, disk) ->
-        disk.equals(former) || disk.startsWith(former + "-")
-            ? newName + disk.substring(former.length())
-            : disk);
+    Map<UUID, String> names = new HashMap<>();
+    host.varve.disks().list(pool).forEach(disk -> names.put(disk.id(), disk.name()));
+    disks.replaceAll((device, _) -> names.get(ids.get(device)));
   }
 
   void renameDisk(String device, String newName) {

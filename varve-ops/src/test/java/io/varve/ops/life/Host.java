@@ -28,6 +28,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
 /// A host with its own home, pools and libvirt daemon.
@@ -101,6 +102,29 @@ final class Host implements AutoCloseable {
   /// Does not wait for the other hosts, so another command may be paused meanwhile.
   <Q extends Record, R> R call(Operation<Q, R> operation, Q request, Observer observer) {
     return dispatcher.client(OpsBed.ADMIN).call(operation, request, observer).result();
+  }
+
+  private static final class Kill extends Error {
+    private static final long serialVersionUID = 1;
+  }
+
+  /// Aborts a command before its step with this index. Returns false if it has fewer steps.
+  boolean diesAt(int index, Runnable command) {
+    AtomicInteger count = new AtomicInteger();
+    steps =
+        (_, _) -> {
+          if (count.getAndIncrement() >= index) {
+            throw new Kill();
+          }
+        };
+    try {
+      command.run();
+      return false;
+    } catch (Kill _) {
+      return true;
+    } finally {
+      steps = StepHook.NONE;
+    }
   }
 
   /// The findings that make `varve status` fail.

@@ -195,9 +195,9 @@ class FirmwareIT {
     ok("vm snapshot web@before");
     bed.virsh("domrename", "web", "shop");
 
-    String cure = bed.cli.run("vm", "snapshot", "web@after").err();
+    String cure = bed.cli.run("vm", "snapshot", "shop@after").err();
     ToolRun.of(List.of("sh", "-c", cure.substring(cure.indexOf("mv ")))).ok();
-    ok("vm snapshot web@after");
+    ok("vm snapshot shop@after");
     assertThat(markAtStart("shop")).isEqualTo("good");
   }
 

@@ -124,9 +124,8 @@ class LeaveDisksIT {
     } finally {
       bed.virsh("domrename 'Windows 11' web");
     }
-    bed.ok("vm snapshot Windows-11@renamed");
-    assertThat(bed.fails("vm delete web --yes")).contains("registered as VM 'Windows-11'");
-    assertThat(bed.ok("vm delete Windows-11 --yes")).contains("the domain and its disks stay");
+    assertThat(bed.ok("vm snapshot web@renamed")).contains("VM 'Windows-11' is now 'web'");
+    assertThat(bed.ok("vm delete web --yes")).contains("the domain and its disks stay");
   }
 
   @Test

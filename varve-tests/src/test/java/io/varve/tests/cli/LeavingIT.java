@@ -194,7 +194,8 @@ class LeavingIT {
   void removingThePackageNamesTheServedVmsAndTheirFixes() throws IOException {
     bed.define("stray", "<devices>" + bed.diskXml("stray", "vda") + "</devices>");
     bed.define("direct", "<devices>" + bed.diskXml("direct", "vda") + "</devices>");
-    ok("vm rename web site");
+    ok("vm remove web");
+    ok("vm add site --libvirt " + daemon.uri() + "#web");
     Path root = bed.folder.resolve("root");
     Path definitions = Files.createDirectories(root.resolve("etc/libvirt/qemu"));
     Files.createSymbolicLink(

@@ -371,16 +371,17 @@ class LibvirtInventoryIT {
             .replace(bed.file("web").toString(), bed.disk("other").toString());
     bed.virsh("domrename", "web", "shop");
     bed.store(other);
-    cli.ok("vm", "snapshot", "web@one");
-    assertThat(bed.stored("shop")).contains(bed.file("web").toString());
-    assertThat(show("web").get("address").asString()).endsWith("#shop");
+    cli.refused(1, "vm", "snapshot", "web@one");
+    cli.ok("vm", "snapshot", "shop@one");
+    assertThat(bed.stored("shop")).contains(bed.file("shop").toString());
+    assertThat(show("shop").get("address").asString()).endsWith("#shop");
 
     // As earlier releases recorded it: by name only.
-    Path record = bed.folder.resolve("home/vms/web");
+    Path record = bed.folder.resolve("home/vms/shop");
     Files.writeString(
         record, Files.readString(record).replaceAll("uuid=.*\n", "").replace("shop", "web"));
-    cli.ok("snapshot", "create", "web@two");
-    assertThat(bed.stored("shop")).contains(bed.file("web").toString());
+    cli.ok("snapshot", "create", "p/shop@two");
+    assertThat(bed.stored("shop")).contains(bed.file("shop").toString());
     assertThat(Files.readString(record)).contains(bed.virsh("domuuid", "shop").strip());
 
     cli.ok("vm", "add", "other", "--libvirt", daemon.uri() + "#web");

@@ -73,10 +73,10 @@ class MirrorHistoryIT {
     bed.write("shop");
     bed.ok("vm snapshot web@renamed");
     assertThat(bed.ok(all + " --keep 3d"))
-        .contains("vm web: protected")
+        .contains("vm shop: protected")
         .doesNotContain("has its own");
     assertThat(bed.problems()).isEmpty();
-    assertThat(bed.ok("disk list")).doesNotContain("web-2", "shop");
+    assertThat(bed.ok("disk list")).contains("shop").doesNotContain("p/web", "shop-2");
     Cli.Result restored = restore("other/web", "--pool p --as drill --libvirt " + daemon.uri());
     assertThat(restored.err()).doesNotContain("former");
     MirrorBed.assertEqual(bed.contents("drill"), bed.contents("shop"));

@@ -209,9 +209,10 @@ class MirrorModelIT {
         bed.host.libvirt.store(xml);
         bed.virsh("domrename web shop");
         bed.write("shop");
-        bed.ok("vm snapshot web@renamed" + pull);
-        bed.assertStored("small/web", "renamed" + pull, bed.contents("shop"));
+        bed.ok("vm snapshot shop@renamed" + pull);
+        bed.assertStored("small/shop", "renamed" + pull, bed.contents("shop"));
         bed.virsh("domrename shop web");
+        bed.ok("vm list");
       }
       case DISK_COMES_OR_GOES -> addOrRemoveDisk(pull);
       case DISK_COMES_AND_GOES -> {

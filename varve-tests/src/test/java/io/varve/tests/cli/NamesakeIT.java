@@ -83,9 +83,14 @@ class NamesakeIT {
   }
 
   private void assertNotUndefined() throws IOException {
-    String before = bed.stored("web");
-    assertThat(varve.run("vm", "delete", "web", "--undefine", "--yes").err())
+    assertRefused("not registered");
+    assertThat(varve.run("vm", "delete", "web-deleted", "--undefine", "--yes").err())
         .contains("Omit --undefine");
+  }
+
+  private void assertRefused(String reason) throws IOException {
+    String before = bed.stored("web");
+    assertThat(varve.run("vm", "delete", "web", "--undefine", "--yes").err()).contains(reason);
     assertThat(bed.stored("web")).isEqualTo(before);
   }
 
@@ -103,7 +108,7 @@ class NamesakeIT {
     varve.run("upkeep");
     assertNotUndefined();
 
-    assertThat(ok("vm delete web --yes")).doesNotContain("undefine");
+    assertThat(ok("vm delete web-deleted --yes")).doesNotContain("undefine", "domain");
     assertThat(bed.stored("web")).isEqualTo(before);
     assertThat(ok("disk list p")).doesNotContain("web");
   }
@@ -140,7 +145,7 @@ class NamesakeIT {
     install(VirtInstall.BIOS);
     bed.add("web");
     reinstall(VirtInstall.BIOS, newImage());
-    assertNotUndefined();
+    assertRefused("means two VMs");
   }
 
   /// Version 0.4.0 stored the UUID of such a domain in the VM's record.
@@ -148,7 +153,8 @@ class NamesakeIT {
   void aRecordedDomainWithoutAnyOfTheDisksIsNotUndefined() throws IOException {
     adopt();
     bed.store(bed.stored("web").replace(bed.file("web").toString(), newImage().toString()));
-    assertNotUndefined();
+    assertRefused("Omit --undefine");
+    assertThat(ok("vm delete web --yes")).contains("its definition stays", "p/web, which has left");
   }
 
   @Test
@@ -161,7 +167,7 @@ class NamesakeIT {
     reinstall(VirtInstall.UEFI, newImage());
     Path variables = Files.writeString(daemon.variables("web"), "of the new domain");
 
-    String output = ok("vm revert web@old --yes");
+    String output = ok("vm revert web-deleted@old --yes");
 
     assertThat(variables).hasContent("of the new domain");
     assertThat(output).contains("not restored");
@@ -171,10 +177,86 @@ class NamesakeIT {
   void theVmReturnsOnceTheNameIsFree() throws IOException {
     adopt();
     reinstall(VirtInstall.BIOS, bed.folder.resolve("web.qcow2"));
-    assertThat(varve.run("vm", "define", "web").err()).contains("another domain has the name");
+    assertThat(varve.run("vm", "define", "web").err()).contains("is now 'web-deleted'");
+    ok("vm define web-deleted");
     bed.virsh("undefine", "web");
-    ok("vm define web");
+    ok("vm rename web-deleted web");
+
     assertThat(bed.stored("web")).contains(bed.file("web").toString());
+  }
+
+  /// virt-manager deletes the active layer with the domain.
+  @Test
+  void aReinstalledVmIsAdoptedUnderItsName() throws IOException {
+    adopt();
+    Files.delete(bed.file("web"));
+    reinstall(VirtInstall.BIOS, newImage());
+
+    ok("vm adopt " + daemon.uri() + "#web --pool p");
+
+    assertThat(ok("snapshot list p/web")).doesNotContain("@old");
+    assertThat(ok("vm show web-deleted")).contains("@old");
+    ok("vm revert web-deleted@old --yes");
+    ok("vm define web-deleted");
+    bed.start("web-deleted");
+    bed.start("web");
+  }
+
+  @Test
+  void theFirmwareSurvivesARenameAndADelete() throws IOException {
+    install(VirtInstall.UEFI.withTpm(), bed.disk("web"));
+    bed.add("web");
+    bed.start("web");
+    assertThat(varve.run("vm", "rename", "web", "shop").err()).contains("is running");
+    bed.virsh("destroy", "web");
+    ok("vm snapshot web@old");
+    byte[] variables = Files.readAllBytes(daemon.variables("web"));
+    variables[variables.length - 1] ^= 1;
+    Files.write(daemon.variables("web"), variables);
+    Path tpm = daemon.tpmState("web");
+    byte[] keys = Files.readAllBytes(tpm);
+    String identity = bed.virsh("domuuid web; domiflist web");
+
+    ok("vm rename web shop");
+    assertThat(daemon.variables("web")).doesNotExist();
+    assertThat(ok("vm delete shop --yes")).contains("varve vm define shop");
+    assertThat(bed.virsh("list", "--all", "--name")).isBlank();
+    assertThat(tpm).doesNotExist();
+    ok("vm define shop");
+
+    assertThat(daemon.variables("shop")).hasBinaryContent(variables);
+    assertThat(tpm).hasBinaryContent(keys);
+    assertThat(bed.virsh("domuuid shop; domiflist shop")).isEqualTo(identity);
+    ok("vm revert shop@old --yes");
+    assertThat(daemon.variables("web")).doesNotExist();
+    bed.start("shop");
+  }
+
+  @Test
+  void aRenameMovesVariablesThatTheDefinitionNames() throws IOException {
+    Path variables = Files.writeString(bed.image("web_VARS.fd"), "own");
+    bed.define("web", "<devices>" + bed.diskXml("web", "vda") + "</devices>");
+    String firmware =
+        "<loader readonly='yes' type='pflash'>%s</loader><nvram>%s</nvram></os>"
+            .formatted(bed.image("code.fd"), variables);
+    bed.store(bed.stored("web").replace("</os>", firmware));
+
+    ok("vm rename web shop");
+
+    Path moved = variables.resolveSibling("shop_VARS.fd");
+    assertThat(moved).hasContent("own");
+    assertThat(variables).doesNotExist();
+    assertThat(bed.stored("shop")).contains(moved.toString());
+  }
+
+  @Test
+  void aVmIsNotDeletedWhileAnotherDomainNeedsItsDisk() throws IOException {
+    adopt();
+    daemon.define("other", bed.file("web"));
+
+    assertThat(varve.run("vm", "delete", "web", "--yes").err()).contains("other");
+
+    assertThat(ok("snapshot list p/web")).contains("@old").doesNotContain("before-delete");
   }
 
   @Test

@@ -228,11 +228,8 @@ class OtherToolsIT {
       assertThat(bed.findings())
           .extracting(AttentionItem::code)
           .containsExactly(FindingCode.DOMAIN_MISSING);
-      assertThat(bed.run("vm define web").err()).contains("domrename");
-      bed.ok("vm rename web old");
-      bed.ok("disk rename p/web old");
       bed.ok("vm protect %s#web --pool p --keep 2d".formatted(daemon.uri()));
-      assertThat(bed.read(bed.host.libvirt.file("p/old"))).isEqualTo(bed.data);
+      assertThat(bed.read(bed.host.libvirt.file("p/web-deleted"))).isEqualTo(bed.data);
     }
   }
 

@@ -54,6 +54,7 @@ public final class ProtectionComponents {
             vm.snapshots,
             disk.clones,
             vm.vms,
+            vm.trash,
             vm.vms::listed,
             vm.snapshots::listComplete,
             vm.snapshots::undoSnapshots,

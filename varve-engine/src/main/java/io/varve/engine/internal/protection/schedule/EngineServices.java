@@ -16,6 +16,7 @@ import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.VmTrash;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -31,6 +32,7 @@ public record EngineServices(
     Snapshots snapshots,
     Clones clones,
     Vms vms,
+    VmTrash vmTrash,
     Function<String, VmView> listedVm,
     SnapshotLister snapshotLister,
     Function<DiskAddress, Set<UUID>> undoSnapshots,

@@ -20,13 +20,16 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Waits;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.DeletedDiskView;
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmSchedules;
+import io.varve.engine.view.VmTrash;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -386,6 +389,7 @@ final class UpkeepRun {
             poolDir,
             "the states that reverts have kept were not deleted",
             () -> delete.undoSnapshots(poolDir, () -> isShort(poolDir, units), vms));
+        events.attempt(poolDir, "deleted VMs were not discarded", () -> discardVms(poolDir, units));
       }
     }
     events.enter(FailureCause.Step.SNAPSHOT);
@@ -422,7 +426,33 @@ final class UpkeepRun {
     }
   }
 
-  /// True if the pool is nearly full, or if only the states that reverts have kept stop a schedule.
+  /// Ends the default grace period of deleted VMs, oldest first, for as long as space is short.
+  private void discardVms(PoolDirectory poolDir, List<ScheduleTarget> units) {
+    for (VmTrash.Deleted vm : expendableVms(poolDir)) {
+      if (isShort(poolDir, units)) {
+        if (!dryRun) {
+          services.vmTrash().discard(vm);
+        }
+        String text = dryRun ? "would discard" : "discarded";
+        events.add(
+            UpkeepEvent.Kind.NOTE,
+            EventSubject.of(poolDir.row().name()),
+            List.of(),
+            "%s the deleted VM '%s', because space is short".formatted(text, vm.name()));
+      }
+    }
+  }
+
+  private List<VmTrash.Deleted> expendableVms(PoolDirectory poolDir) {
+    String prefix = poolDir.row().name() + "/";
+    return services.vmTrash().list().stream()
+        .filter(VmTrash.Deleted::expendable)
+        .filter(vm -> vm.disks().values().stream().anyMatch(disk -> disk.startsWith(prefix)))
+        .toList();
+  }
+
+  /// True if the pool is nearly full, or if only the states that reverts and deletes of VMs have kept
+  /// stop a schedule.
   private boolean isShort(PoolDirectory poolDir, List<ScheduleTarget> units) {
     if (FreeSpaceGuard.in(context, poolDir.root()).isShort()) {
       return true;
@@ -439,6 +469,13 @@ final class UpkeepRun {
             .stream()
             .mapToLong(row -> SnapshotTrash.allocated(poolDir, row.layer()))
             .sum();
+    for (VmTrash.Deleted vm : expendableVms(poolDir)) {
+      kept +=
+          services.disks().deleted(poolDir.row().name()).stream()
+              .filter(disk -> vm.disks().containsKey(disk.id()))
+              .mapToLong(DeletedDiskView::allocatedBytes)
+              .sum();
+    }
     int now = FileSystemUsage.percent(poolDir.root());
     int without = FileSystemUsage.percent(poolDir.root(), kept);
     return units.stream()

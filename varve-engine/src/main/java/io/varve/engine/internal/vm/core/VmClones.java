@@ -242,8 +242,8 @@ public record VmClones(
     return batch.taken() && batch.independent() ? deleteSnapshot(batch, outcomes) : outcomes;
   }
 
-  /// The UEFI variables of a deleted VM with this name may still exist, because `vm delete` without
-  /// `--undefine` leaves those of a defined VM to its hypervisor.
+  /// The UEFI variables of a deleted VM with this name may still exist, because `vm delete` keeps
+  /// them for a disk that stays.
   private static void requireFree(List<CloneVm.Firmware> files, String name) {
     for (CloneVm.Firmware file : files) {
       if (Files.exists(file.own(), LinkOption.NOFOLLOW_LINKS)) {

@@ -15,6 +15,7 @@ import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.Family;
@@ -29,6 +30,7 @@ import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.image.UnsupportedImageException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -180,7 +182,12 @@ final class VmDeletePlanner {
         }
       }
     }
-    return new UndoSnapshots(context, connector, snapshotter.snapshotViews()).obstacle(own, false);
+    try {
+      return new UndoSnapshots(context, connector, snapshotter.snapshotViews()).obstacle(own, false);
+    } catch (UnsupportedImageException e) {
+      // A disk that cannot be read can still be deleted.
+      return Problems.of(e).reason();
+    }
   }
 
   private Family family(ResolvedDisk disk) {

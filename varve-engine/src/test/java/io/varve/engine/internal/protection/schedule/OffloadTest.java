@@ -154,6 +154,7 @@ class OffloadTest {
             null,
             null,
             null,
+            null,
             null);
     UpkeepReporter events =
         new UpkeepReporter(
