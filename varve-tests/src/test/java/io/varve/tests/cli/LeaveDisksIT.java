@@ -124,7 +124,8 @@ class LeaveDisksIT {
     } finally {
       bed.virsh("domrename 'Windows 11' web");
     }
-    assertThat(bed.ok("vm snapshot web@renamed")).contains("VM 'Windows-11' is now 'web'");
+    assertThat(varve.ok("vm", "snapshot", "web@renamed").err())
+        .contains("VM 'Windows-11' is now 'web'");
     assertThat(bed.ok("vm delete web --yes")).contains("the domain and its disks stay");
   }
 

@@ -371,7 +371,7 @@ class LibvirtInventoryIT {
             .replace(bed.file("web").toString(), bed.disk("other").toString());
     bed.virsh("domrename", "web", "shop");
     bed.store(other);
-    cli.refused(1, "vm", "snapshot", "web@one");
+    assertThat(cli.run("vm", "snapshot", "web@one").err()).contains("not registered");
     cli.ok("vm", "snapshot", "shop@one");
     assertThat(bed.stored("shop")).contains(bed.file("shop").toString());
     assertThat(show("shop").get("address").asString()).endsWith("#shop");

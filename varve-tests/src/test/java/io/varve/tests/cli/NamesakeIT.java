@@ -167,10 +167,13 @@ class NamesakeIT {
     reinstall(VirtInstall.UEFI, newImage());
     Path variables = Files.writeString(daemon.variables("web"), "of the new domain");
 
-    String output = ok("vm revert web-deleted@old --yes");
+    ok("vm revert web-deleted@old --yes");
 
     assertThat(variables).hasContent("of the new domain");
-    assertThat(output).contains("not restored");
+    ok("vm define web-deleted");
+    assertThat(variables).hasContent("of the new domain");
+    assertThat(daemon.variables("web-deleted")).isNotEmptyFile();
+    assertThat(Files.mismatch(variables, daemon.variables("web-deleted"))).isNotNegative();
   }
 
   @Test
@@ -198,6 +201,7 @@ class NamesakeIT {
     assertThat(ok("vm show web-deleted")).contains("@old");
     ok("vm revert web-deleted@old --yes");
     ok("vm define web-deleted");
+    LibvirtDaemon.give(bed.file("web-deleted"));
     bed.start("web-deleted");
     bed.start("web");
   }

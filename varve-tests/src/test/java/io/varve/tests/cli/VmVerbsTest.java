@@ -33,9 +33,13 @@ class VmVerbsTest {
     vm.end();
     assertThat(varve.ok("vm", "list").out()).contains("off").doesNotContain("null");
     assertThat(varve.refused(2, "vm", "delete", "shop").err())
+        .contains("It stays recoverable", "main/desk-001");
+    assertThat(varve.refused(2, "vm", "delete", "shop", "--grace", "none").err())
         .contains("Deletes VM shop with 1 disk (main/shop) and 1 snapshot. This cannot be undone;");
     assertThat(varve.ok("vm", "delete", "shop", "--yes").out()).contains("vm shop: deleted");
     assertThat(varve.ok("disk", "list", "-H").out()).doesNotContain("main/shop");
+    varve.ok("vm", "define", "shop");
+    assertThat(varve.ok("vm", "show", "shop").out()).contains("main/shop");
   }
 
   @Test

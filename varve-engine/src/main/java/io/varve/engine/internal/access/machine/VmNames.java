@@ -13,15 +13,20 @@ import io.varve.engine.view.VmDirectory.Ambiguity;
 import io.varve.engine.view.VmDirectory.DueRename;
 import io.varve.engine.view.VmDirectory.DueRename.Cause;
 import io.varve.engine.view.VmDirectory.NameCheck;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
@@ -57,9 +62,13 @@ public final class VmNames {
 
   /// True if a VM is named after its domain, as that was last recorded.
   static boolean hasDomainName(RegisteredVm vm) {
-    String address = vm.guestAddress();
-    String domain = address.substring(VmConnector.addressBeside(address, "").length());
+    String domain = domainName(vm);
     return vm.name().equals(domain) || vm.name().equals(FreeNames.derive(domain, new HashSet<>()));
+  }
+
+  private static String domainName(RegisteredVm vm) {
+    String address = vm.guestAddress();
+    return address.substring(VmConnector.addressBeside(address, "").length());
   }
 
   private static String hypervisor(RegisteredVm vm) {
@@ -200,9 +209,43 @@ public final class VmNames {
   /// Sets the name under which `vm define` creates the domain of a VM that has none.
   public void setMissingDomain(RegisteredVm vm, String domain) throws IOException {
     String id = vm.id();
-    if (id != null) {
+    if (id != null && !isAt(vm, domain)) {
+      separateFirmware(vm, domain);
       catalog.identify(vm.name(), id, VmConnector.addressBeside(vm.guestAddress(), domain));
     }
+  }
+
+  /// libvirt derives the path of the UEFI variables from the domain's name. A revert writes to the
+  /// recorded paths, which must therefore not be those of a domain that has the former name.
+  private void separateFirmware(RegisteredVm vm, String domain) throws IOException {
+    String former = domainName(vm);
+    List<FirmwareStore> foreign = List.of();
+    boolean taken = VmConnector.isTaken(vm.guestAddress());
+    if (taken) {
+      try (VmSession namesake = VmConnector.hypervisor(vm.name(), vm.guestAddress())) {
+        foreign = namesake.vm().firmware();
+      }
+    }
+
+    List<VmFile> files = new ArrayList<>();
+    for (VmFile file : catalog.paths().recordedFiles(vm.name())) {
+      String name = String.valueOf(file.file().getFileName());
+      boolean derived = name.startsWith(former + "_") || name.startsWith(former + ".");
+      boolean shared =
+          foreign.stream()
+              .anyMatch(store -> store.placeOf(file.name()).equals(Optional.of(file.file())));
+      if (FirmwareStore.Kind.UEFI.includes(file.name()) && (derived || shared)) {
+        Path own =
+            file.file().resolveSibling(domain + (derived ? name.substring(former.length()) : "_" + name));
+        if (!taken && Files.exists(file.file())) {
+          Files.move(file.file(), own);
+        }
+        files.add(new VmFile(file.name(), own));
+      } else if (!shared) {
+        files.add(file);
+      }
+    }
+    catalog.paths().recordFiles(vm.name(), files);
   }
 
   /// Renames a connected VM. Renaming the connection commits it; after a crash before that, only

@@ -211,7 +211,6 @@ public record VmDeletes(
       requireNotShared(vm, disk);
       diskOperations.requireDeletableWithVm(disk);
       diskOperations.requireGrace(disk, spec.grace());
-      diskOperations.deleteDisk().requireNoOtherReaders(disk);
     }
     operations.requireNoGuest(own);
     if (spec.undefine()) {
@@ -223,6 +222,9 @@ public record VmDeletes(
             "the domain of VM '%s' has none of its disks, and may be another VM".formatted(vm),
             "Omit --undefine.");
       }
+    }
+    for (ResolvedDisk disk : own) {
+      diskOperations.deleteDisk().requireNoOtherReaders(disk);
     }
     if (!entry.isMirrored() && !own.isEmpty() && entry.vmId() == null) {
       // This gives it an id, by which it is recovered.
