@@ -125,6 +125,21 @@ class DeletedVmTest {
   }
 
   @Test
+  void aRestoredVmGetsItsOwnGracePeriod() throws IOException {
+    snapshot("web", "one");
+    web.send(false);
+    delete("web");
+    site.pass(Duration.ofDays(2));
+    Guest restored = site.restore(host, "main", "web", null);
+    snapshot("web", "two");
+    restored.write("vda", 0, 5);
+
+    delete("web");
+
+    assertThat(recover("web")).isEqualTo(restored.state);
+  }
+
+  @Test
   void otherDeletesAreFinal() throws IOException {
     web.send(false);
     create("db");

@@ -125,11 +125,15 @@ class SetUpChangeTest {
 
   /// A replica expires its snapshots before it receives the day's.
   private void assertRetentionContinues() throws IOException {
+    assertRetentionContinues("web");
+  }
+
+  private void assertRetentionContinues(String disk) throws IOException {
     day();
     day();
     day();
-    assertThat(scheduled("main/web")).hasSize(3);
-    assertThat(scheduled("backup/web")).containsAll(scheduled("main/web")).hasSizeLessThan(5);
+    assertThat(scheduled("main/" + disk)).hasSize(3);
+    assertThat(scheduled("backup/" + disk)).containsAll(scheduled("main/" + disk)).hasSizeLessThan(5);
   }
 
   @Test
@@ -280,6 +284,6 @@ class SetUpChangeTest {
 
     bed.call(VmOperations.RENAME, Map.of("vm", "web", "name", "www"));
 
-    assertRetentionContinues();
+    assertRetentionContinues("www");
   }
 }

@@ -157,12 +157,8 @@ final class SettingSurvivalTest {
       boolean inPlace = bed.setting(vm, ProtectionSetting.DISKS).values().contains("in-place");
       if (name == ProtectionSetting.EXCLUDE) {
         // Only a domain that has survived still has the disk.
-        SimulatedDomain domain = bed.host.libvirt.find(vm);
         bed.host.ops.varve().vms().delete(vm, new VmDeleteSpec(Duration.ZERO, false));
-        if (bed.host.libvirt.find(vm) == null) {
-          bed.host.libvirt.redefine(domain);
-        }
-        Files.deleteIfExists(domain.files.get("vda"));
+        Files.delete(bed.host.libvirt.find(vm).files.get("vda"));
       } else {
         bed.delete(vm);
       }

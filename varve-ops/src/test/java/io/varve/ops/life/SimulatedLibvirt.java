@@ -75,11 +75,6 @@ public final class SimulatedLibvirt implements VmLink {
       return domain;
     }
 
-    /// Defines a domain again that was undefined.
-    void redefine(SimulatedDomain domain) {
-      domains.add(domain);
-    }
-
     /// @param key a name or a UUID
     @Nullable SimulatedDomain find(String key) {
       return domains.stream()

@@ -145,6 +145,20 @@ class OtherToolsIT {
     }
   }
 
+  @Test
+  void theHookStartsANewVmOnANewImageAtTheFormerPath() throws IOException {
+    Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "the hook needs root");
+    try (OtherToolsBed bed = new OtherToolsBed(daemon, "raw", "vda")) {
+      Path image = Path.of(bed.original.replaceFirst("(?s).*?<source file='([^']*)'.*", "$1"));
+      Files.delete(image);
+      LibvirtDaemon.give(Files.write(image, new byte[1 << 20]));
+      bed.virsh("undefine web");
+      bed.host.libvirt.store(bed.original.replaceFirst("<uuid>.*</uuid>", ""));
+
+      daemon.virsh("start web --paused").ok();
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void anOldDefinitionDoesNotHideNewerWrites(boolean overlay) throws IOException {

@@ -189,8 +189,10 @@ class ReleasedDomainsIT {
       Path folder = StoredDomains.unpack(archive, folder(libvirt), libvirt).folder();
       Path record = StoredDomains.startRecord(libvirt);
       try (Host host = Host.named("kvm1", folder)) {
-        libvirt.virsh("undefine", "debian").ok();
-        BiosDomain.define(libvirt, "debian", StoredDomains.image(folder, "debian"));
+        String former = "<source file='%s'".formatted(StoredDomains.image(folder, "debian"));
+        String xml =
+            libvirt.virsh("dumpxml", "debian").ok().out().replaceFirst("<source file='[^']*'", former);
+        libvirt.virsh("define", Files.writeString(folder.resolve("old.xml"), xml).toString()).ok();
         ToolRun start = libvirt.virsh("start", "debian", "--paused");
         assertThat(start.err()).contains("is its former image", "varve vm define debian");
 

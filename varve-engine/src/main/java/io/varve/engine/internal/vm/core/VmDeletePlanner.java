@@ -98,12 +98,20 @@ final class VmDeletePlanner {
     this.interrupted =
         records
             .find(vm.vmId())
-            .filter(entry -> !entry.vm().recordedDisks().stream().allMatch(this::exists))
+            .filter(this::isInterrupted)
             .orElse(null);
     boolean wantsDefault = wantsDefaultGrace();
     this.obstacle = wantsDefault || !shortestPeriod(spec.grace()).isZero() ? obstacle() : null;
     this.expendable = wantsDefault && obstacle == null;
     this.saved = interrupted == null ? obstacle == null : interrupted.saved();
+  }
+
+  /// A VM that was restored after its delete has the same id, and other disks.
+  private boolean isInterrupted(DeletedVms.Entry entry) {
+    List<RecordedDisk> disks = entry.vm().recordedDisks();
+    List<@Nullable UUID> ids = disks.stream().<@Nullable UUID>map(RecordedDisk::id).toList();
+    return !disks.stream().allMatch(this::exists)
+        && own.stream().allMatch(disk -> ids.contains(disk.disk().id()));
   }
 
   private boolean exists(RecordedDisk disk) {
