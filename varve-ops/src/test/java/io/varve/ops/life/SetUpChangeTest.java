@@ -46,6 +46,9 @@ class SetUpChangeTest {
   private SimulatedDomain web;
   private int days;
 
+  /// The name of the first disk, and of its replica.
+  private String first = "web";
+
   /// The contents of each scheduled snapshot.
   private final Map<String, Map<String, List<Integer>>> states = new LinkedHashMap<>();
 
@@ -82,7 +85,7 @@ class SetUpChangeTest {
   }
 
   private void remember() throws IOException {
-    states.put(scheduled("backup/web").getLast(), web.read().disks());
+    states.put(scheduled("backup/" + first).getLast(), web.read().disks());
   }
 
   private List<String> scheduled(String disk) {
@@ -125,15 +128,11 @@ class SetUpChangeTest {
 
   /// A replica expires its snapshots before it receives the day's.
   private void assertRetentionContinues() throws IOException {
-    assertRetentionContinues("web");
-  }
-
-  private void assertRetentionContinues(String disk) throws IOException {
     day();
     day();
     day();
-    assertThat(scheduled("main/" + disk)).hasSize(3);
-    assertThat(scheduled("backup/" + disk)).containsAll(scheduled("main/" + disk)).hasSizeLessThan(5);
+    assertThat(scheduled("main/" + first)).hasSize(3);
+    assertThat(scheduled("backup/" + first)).containsAll(scheduled("main/" + first)).hasSizeLessThan(5);
   }
 
   @Test
@@ -283,7 +282,8 @@ class SetUpChangeTest {
     adopt("main", false);
 
     bed.call(VmOperations.RENAME, Map.of("vm", "web", "name", "www"));
+    first = "www";
 
-    assertRetentionContinues("www");
+    assertRetentionContinues();
   }
 }
