@@ -101,9 +101,9 @@ public interface Vms {
   /// @throws RefusedException if it runs
   Map<DiskAddress, DeletePreview> previewDelete(String name);
 
-  /// Deletes a VM that is off: its disks in pools, their snapshots and saved VM states, its
-  /// stored definition and its registration. Repeat the call if it is interrupted. During an undelete period,
-  /// [Disks#undelete] recovers the disks individually.
+  /// Deletes a VM that is off: its disks in pools, their snapshots and saved VM states, its stored
+  /// definition and its registration. Repeat the call if it is interrupted. During an undelete
+  /// period, [Disks#undelete] recovers the disks individually.
   ///
   /// @throws RefusedException if it runs, or a user holds a snapshot of it; nothing was deleted
   Map<DiskAddress, DeleteOutcome> delete(String name, VmDeleteSpec spec);

@@ -63,7 +63,13 @@ class VmChangeCrashTest {
     for (boolean died = true; died; cut++) {
       try (TestBed bed = new TestBed(root.resolve("cut-" + cut));
           FakeVm _ = addStoppedVm(bed)) {
-        died = bed.diesAt(cut, varve -> Internals.of(varve).vmDirectory().rename("shop", "store", VmDirectory.DiskVeto.NONE));
+        died =
+            bed.diesAt(
+                cut,
+                varve ->
+                    Internals.of(varve)
+                        .vmDirectory()
+                        .rename("shop", "store", VmDirectory.DiskVeto.NONE));
         if (vms(bed).equals(List.of("shop"))) {
           Internals.of(bed.varve).vmDirectory().rename("shop", "store", VmDirectory.DiskVeto.NONE);
         }

@@ -130,18 +130,19 @@ class VmDeleteTest {
         TestBed own = new TestBed(small.root()).withPool()) {
       for (String name : List.of("default", "explicit")) {
         own.withDisk(name, BLOCK);
-        try (FakeVm guest = new FakeVm(name + root.getFileName(), own.varve.disks().path(at(name)))) {
+        try (FakeVm guest =
+            new FakeVm(name + root.getFileName(), own.varve.disks().path(at(name)))) {
           own.varve.vms().add(name, guest.address());
           own.varve.vms().snapshot(name, "one", VmSnapshotSpec.PLAIN);
         }
         Duration grace = name.equals("explicit") ? Duration.ofHours(1) : null;
         own.varve.vms().delete(name, new VmDeleteSpec(grace, false));
       }
-          own.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
+      own.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
       assertThat(own.varve.disks().deleted(null)).hasSize(2);
 
       small.fill();
-          own.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
+      own.varve.schedules().run(null, false, _ -> {}, Schedules.Hooks.NONE);
 
       assertThat(own.varve.disks().deleted(null))
           .extracting(DeletedDiskView::disk)

@@ -8,8 +8,11 @@ import org.jspecify.annotations.Nullable;
 public record DeleteVm(
     @Doc("The VM.") String vm,
     @Doc(
-            "How long the VM stays recoverable, such as `7d` or `none`. The default is the pool's setting, and at least 24 hours if a user has taken one of its snapshots.")
+            "How long the VM stays recoverable, such as `7d` or `none`. The default is the pool's"
+                + " setting, and at least 24 hours if a user has taken one of its snapshots.")
         @Nullable String grace,
     @Doc("Queue the resulting merges and return.") boolean background,
-    @Doc("Delete the UEFI variables and the TPM state even if a disk outside the pools stays, and fail if there is no libvirt definition.")
+    @Doc(
+            "Delete the UEFI variables and the TPM state even if a disk outside the pools stays,"
+                + " and fail if there is no libvirt definition.")
         boolean undefine) {}

@@ -17,7 +17,9 @@ public record VmDeletion(
     @Doc("The snapshot, or null for the whole VM.") @Nullable String snapshot,
     @JsonUnwrapped DeletionReport report,
     @Doc("What was not deleted.") List<ExcludedDisk> excluded,
-    @Doc("The command that deletes the libvirt definition, if that was kept because it names no deleted disk.")
+    @Doc(
+            "The command that deletes the libvirt definition, if that was kept because it names no"
+                + " deleted disk.")
         @Nullable String undefineCommand,
     @Doc("The parts of the VM's protection that have ended.") List<String> ended,
     @Doc(

@@ -96,7 +96,9 @@ public final class VmOperations {
 
   public static final Operation<DefineVm, DefinedVm> DEFINE =
       Operation.post("defineVm", VM + "/define", DefineVm.class)
-          .requires(Permission.ADMINISTER, "Repairs the libvirt definition of a VM, or recovers a deleted VM")
+          .requires(
+              Permission.ADMINISTER,
+              "Repairs the libvirt definition of a VM, or recovers a deleted VM")
           .runs(Placement.OWNER)
           .returns(DefinedVm.class);
 

@@ -69,14 +69,14 @@ final class DiskUndelete extends Action {
             Column.right("SNAPSHOTS"),
             Column.left("RECOVERABLE UNTIL"),
             Column.right("ON HOST"),
- Column.left("VM"));
+            Column.left("VM"));
     for (DeletedDisk each : list.deleted()) {
       table.row(
           each.disk(),
           each.snapshots(),
           session.time(each.until()),
           session.size(each.allocatedBytes()),
- Objects.requireNonNullElse(each.vm(), "-"));
+          Objects.requireNonNullElse(each.vm(), "-"));
     }
     session.answer(
         list,

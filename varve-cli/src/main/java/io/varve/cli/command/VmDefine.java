@@ -20,8 +20,8 @@ import picocli.CommandLine.Parameters;
           + " existing definition, each device gets the disk that the running VM has there. If the"
           + " VM is off, missing files, foreign images and wrong driver types are replaced, and"
           + " lost UEFI variables and TPM state are copied back. No disk is changed.",
-      "A deleted VM of that name is recovered during its grace period, with its disks and snapshots."
-          + " 'varve disk list --deleted' shows which ones are left.",
+      "A deleted VM of that name is recovered during its grace period, with its disks and"
+          + " snapshots. 'varve disk list --deleted' shows which ones are left.",
       "A VM that was protected with --leave-disks continues on its mirrors, as of its last"
           + " snapshot.",
       "If a restore has withheld parts of an existing definition, --trust-definition adds them and"

@@ -32,11 +32,11 @@ import picocli.CommandLine.Parameters;
     description = {
       "Deletes a snapshot of a VM, or a VM that is off.",
       "VM@NAME deletes that snapshot from all disks; the VM may be running. VM deletes its disks in"
-          + " pools with all their snapshots and saved memory, and its libvirt domain. Its schedule,"
-          + " replication and boot tests end. Replicas, backups, disks outside pools and fast"
-          + " clones stay. To only unregister a VM, use 'varve vm remove'. A list such as app,db"
-          + " needs @NAME. If the disks were left in place, only their mirrors or records are"
-          + " deleted.",
+          + " pools with all their snapshots and saved memory, and its libvirt domain. Its"
+          + " schedule, replication and boot tests end. Replicas, backups, disks outside pools and"
+          + " fast clones stay. To only unregister a VM, use 'varve vm remove'. A list such as"
+          + " app,db needs @NAME. If the disks were left in place, only their mirrors or records"
+          + " are deleted.",
       "",
       "A VM with a snapshot that you have taken stays recoverable for 24 hours, unless space is"
           + " short: 'varve vm define VM' restores it with its definition, UEFI variables and TPM"
@@ -56,7 +56,10 @@ final class VmDelete extends Action {
   @Parameters(paramLabel = "VM[@NAME]")
   String what = "";
 
-  @Option(names = "--undefine", description = "delete the UEFI variables and TPM state even if a disk outside the pools stays")
+  @Option(
+      names = "--undefine",
+      description =
+          "delete the UEFI variables and TPM state even if a disk outside the pools stays")
   boolean undefine;
 
   @Mixin DeleteChoice choice = new DeleteChoice();
@@ -192,13 +195,22 @@ final class VmDelete extends Action {
                             .map(DiskDeletionPreview::disk)
                             .collect(Collectors.joining(", ")),
                         Count.of(snapshots, "snapshot")),
-            mirrored ? "; " + DOMAIN_STAYS : preview.undefines() ? ", and its domain in libvirt" : "",
+            mirrored
+                ? "; " + DOMAIN_STAYS
+                : preview.undefines() ? ", and its domain in libvirt" : "",
             preview.ended().isEmpty() ? "" : " Ends " + ended(preview.ended()) + ".",
-            preview.recoverableSeconds() > 0 ? " It stays recoverable for %s.".formatted(recoverable(preview)) :
-            preview.withoutGrace()
-                ? " This cannot be undone; --grace 24h keeps its %ss for a day.".formatted(noun)
-                : "",
-            notes + String.join("", preview.excluded().stream().filter(ExcludedDisk::writable).map(each -> " Keeps " + each.source() + ".").toList()));
+            preview.recoverableSeconds() > 0
+                ? " It stays recoverable for %s.".formatted(recoverable(preview))
+                : preview.withoutGrace()
+                    ? " This cannot be undone; --grace 24h keeps its %ss for a day.".formatted(noun)
+                    : "",
+            notes
+                + String.join(
+                    "",
+                    preview.excluded().stream()
+                        .filter(ExcludedDisk::writable)
+                        .map(each -> " Keeps " + each.source() + ".")
+                        .toList()));
   }
 
   private static String recoverable(VmDeletionPreview preview) {
@@ -212,7 +224,11 @@ final class VmDelete extends Action {
           "vm %s: %s"
               .formatted(
                   deletion.vm(),
-                  deletion.undefined() ? "deleted, with its domain" : deletion.mirrored() == null ? "deleted" : "mirrors deleted; " + DOMAIN_STAYS));
+                  deletion.undefined()
+                      ? "deleted, with its domain"
+                      : deletion.mirrored() == null
+                          ? "deleted"
+                          : "mirrors deleted; " + DOMAIN_STAYS));
     }
     if (!deletion.ended().isEmpty()) {
       lines.add("  ended: " + ended(deletion.ended()));

@@ -11,4 +11,5 @@ import java.util.UUID;
 ///   collected
 /// @param snapshots the number of snapshots that are recovered with it
 /// @param allocatedBytes of its own files
-public record DeletedDiskView(String disk, Instant until, int snapshots, long allocatedBytes, UUID id) {}
+public record DeletedDiskView(
+    String disk, Instant until, int snapshots, long allocatedBytes, UUID id) {}

@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Options for deleting a VM.
 ///
-/// @param grace the undelete period of its disks; null for each pool's setting, and at least
-///   24 hours if it has a snapshot that a user has taken
+/// @param grace the undelete period of its disks; null for each pool's setting, and at least 24
+///   hours if it has a snapshot that a user has taken
 /// @param undefine fail if it has no definition, and delete its UEFI variables and TPM state even
 ///   if a disk outside the pools stays. A definition that names a deleted disk is always deleted
 public record VmDeleteSpec(@Nullable Duration grace, boolean undefine) {

@@ -42,7 +42,8 @@ public interface VmTrash {
   ///
   /// @param disks their addresses before the delete, by id
   /// @param expendable it has the default grace period, which ends early if space is short
-  record Deleted(UUID id, String name, Instant until, Map<UUID, String> disks, boolean expendable) {}
+  record Deleted(
+      UUID id, String name, Instant until, Map<UUID, String> disks, boolean expendable) {}
 
   Plan plan(String vm, VmDeleteSpec spec);
 

@@ -99,7 +99,8 @@ public interface VmLink {
   ///   VM if it is defined again with another id
   /// @return the record, whose deletion ends that; empty if there is no hook
   default Optional<Path> refuseStartOn(
-      String where, VmIdentity identity, String vm, List<Path> files, List<Instant> originals) throws VmException {
+      String where, VmIdentity identity, String vm, List<Path> files, List<Instant> originals)
+      throws VmException {
     return Optional.empty();
   }
 

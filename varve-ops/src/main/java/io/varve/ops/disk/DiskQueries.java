@@ -100,8 +100,16 @@ public final class DiskQueries {
     return new DeletedDiskList(
         page.items().stream()
             .map(each ->
-                new DeletedDisk(each.disk(), each.until(), each.snapshots(), each.allocatedBytes(),
-                    vms.stream().filter(vm -> vm.disks().containsKey(each.id())).map(VmTrash.Deleted::name).findFirst().orElse(null)))
+                new DeletedDisk(
+                    each.disk(),
+                    each.until(),
+                    each.snapshots(),
+                    each.allocatedBytes(),
+                    vms.stream()
+                        .filter(vm -> vm.disks().containsKey(each.id()))
+                        .map(VmTrash.Deleted::name)
+                        .findFirst()
+                        .orElse(null)))
             .toList(),
         page.total());
   }

@@ -30,13 +30,28 @@ import java.util.UUID;
 /// that still means one VM to Varve and another domain to libvirt.
 record VmNameGuard(Operation<?, ?> operation, Record request, OperationContext context) {
   /// The requests that concern all VMs, or that may give a name to a new one.
-  private static final Set<String> OF_ALL_VMS = Set.of("listVms", "addVm", "showOverview", "keepUp", "adoptVm", "protectHost", "backUpHost");
+  private static final Set<String> OF_ALL_VMS =
+      Set.of("listVms", "addVm", "showOverview", "keepUp", "adoptVm", "protectHost", "backUpHost");
 
   /// The steps of an operation that another host or process has begun, and checked.
-  private static final Set<String> STEPS = Set.of("orderOpenDisks", "prepareMigration", "finishMigration", "abortMigration", "snapshotAtOwner", "runSnapshotHooks");
+  private static final Set<String> STEPS =
+      Set.of(
+          "orderOpenDisks",
+          "prepareMigration",
+          "finishMigration",
+          "abortMigration",
+          "snapshotAtOwner",
+          "runSnapshotHooks");
 
   /// They end or continue the protection of a VM whose domain is gone.
-  private static final Set<String> FOR_MISSING_DOMAIN = Set.of("defineVm", "protectVm", "unprotectVm", "removeSchedule", "forgetCopy", "unscheduleVerification");
+  private static final Set<String> FOR_MISSING_DOMAIN =
+      Set.of(
+          "defineVm",
+          "protectVm",
+          "unprotectVm",
+          "removeSchedule",
+          "forgetCopy",
+          "unscheduleVerification");
 
   void run() throws IOException {
     List<NameWithId> vms = STEPS.contains(operation.id()) ? List.of() : namedVms();
@@ -101,7 +116,8 @@ record VmNameGuard(Operation<?, ?> operation, Record request, OperationContext c
     switch (due.cause()) {
       case DOMAIN_RENAMED ->
           context.warn(
-              "VM '%s' is now '%s', because its domain was renamed".formatted(former, due.newName()));
+              "VM '%s' is now '%s', because its domain was renamed"
+                  .formatted(former, due.newName()));
       case DOMAIN_REPLACED ->
           context.warn(
               ("VM '%s' is now '%s', because its domain is gone and another one has the name. It"
@@ -117,6 +133,7 @@ record VmNameGuard(Operation<?, ?> operation, Record request, OperationContext c
     if (request instanceof RenameVm rename) {
       return gone || rename.name().equals(ambiguity.suggestion());
     }
-    return operation.id().equals("removeVm") || (gone && FOR_MISSING_DOMAIN.contains(operation.id()));
+    return operation.id().equals("removeVm")
+        || (gone && FOR_MISSING_DOMAIN.contains(operation.id()));
   }
 }

@@ -149,7 +149,8 @@ public final class HookCoverage {
 
   /// The same for a rename that the hypervisor has caused.
   public void renameVm(VmDirectory.DueRename due) throws IOException {
-    renameVm(due.name(), due.newName(), veto -> context.internals().vmDirectory().rename(due, veto));
+    renameVm(
+        due.name(), due.newName(), veto -> context.internals().vmDirectory().rename(due, veto));
   }
 
   private void renameVm(String vm, String newName, Consumer<VmDirectory.DiskVeto> rename)

@@ -89,12 +89,16 @@ record VmDeleting(
         disks,
         withRemains(kept(view, previews.keySet()), plan),
         snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
-        recoverable.isZero() && (snapshot == null || snapshots(view).noneMatch(each -> each.kind() == SnapshotKind.COMPUTE))
+        recoverable.isZero()
+            && (snapshot == null
+                || snapshots(view).noneMatch(each -> each.kind() == SnapshotKind.COMPUTE))
             && context.internals().poolsWithoutSpace().stream()
                 .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
                 .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
         protection(previews.keySet()),
-        isMirrored() ? Boolean.TRUE : null, plan != null && plan.undefines(), recoverable.toSeconds());
+        isMirrored() ? Boolean.TRUE : null,
+        plan != null && plan.undefines(),
+        recoverable.toSeconds());
   }
 
   VmDeletion run() {
@@ -123,7 +127,7 @@ record VmDeleting(
             new Deletions.Deleted(
                 List.of(disk + (snapshot == null ? "" : "@" + snapshot)), outcome)));
     boolean stillDefined =
-plan != null && plan.domainStays() && VmAddresses.isLibvirt(before.address());
+        plan != null && plan.domainStays() && VmAddresses.isLibvirt(before.address());
     return new VmDeletion(
         vm,
         snapshot,

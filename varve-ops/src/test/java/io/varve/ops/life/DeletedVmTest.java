@@ -178,7 +178,8 @@ class DeletedVmTest {
 
     assertThat(deletion.excluded()).isEqualTo(planned);
     assertThat(planned.toString())
-        .contains(outside.toString(), "main/web-data", "main/twin", web.domain.variables.toString());
+        .contains(
+            outside.toString(), "main/web-data", "main/twin", web.domain.variables.toString());
     assertThat(disks()).containsExactly("twin", "web-data");
   }
 

@@ -165,7 +165,9 @@ final class Guest {
 
   void rename(String newName) {
     Map<String, UUID> ids = new TreeMap<>();
-    disks.keySet().forEach(device -> ids.put(device, host.varve.disks().show(address(device)).id()));
+    disks
+        .keySet()
+        .forEach(device -> ids.put(device, host.varve.disks().show(address(device)).id()));
     host.call(VmOperations.RENAME, new RenameVm(name, newName));
     name = newName;
     Map<UUID, String> names = new HashMap<>();

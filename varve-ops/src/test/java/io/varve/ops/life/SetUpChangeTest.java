@@ -132,7 +132,9 @@ class SetUpChangeTest {
     day();
     day();
     assertThat(scheduled("main/" + first)).hasSize(3);
-    assertThat(scheduled("backup/" + first)).containsAll(scheduled("main/" + first)).hasSizeLessThan(5);
+    assertThat(scheduled("backup/" + first))
+        .containsAll(scheduled("main/" + first))
+        .hasSizeLessThan(5);
   }
 
   @Test

@@ -191,7 +191,11 @@ class ReleasedDomainsIT {
       try (Host host = Host.named("kvm1", folder)) {
         String former = "<source file='%s'".formatted(StoredDomains.image(folder, "debian"));
         String xml =
-            libvirt.virsh("dumpxml", "debian").ok().out().replaceFirst("<source file='[^']*'", former);
+            libvirt
+                .virsh("dumpxml", "debian")
+                .ok()
+                .out()
+                .replaceFirst("<source file='[^']*'", former);
         libvirt.virsh("define", Files.writeString(folder.resolve("old.xml"), xml).toString()).ok();
         ToolRun start = libvirt.virsh("start", "debian", "--paused");
         assertThat(start.err()).contains("is its former image", "varve vm define debian");

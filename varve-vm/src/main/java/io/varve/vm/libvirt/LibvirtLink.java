@@ -188,7 +188,8 @@ public final class LibvirtLink implements VmLink {
 
   @Override
   public Optional<Path> refuseStartOn(
-      String where, VmIdentity identity, String vm, List<Path> files, List<Instant> originals) throws VmException {
+      String where, VmIdentity identity, String vm, List<Path> files, List<Instant> originals)
+      throws VmException {
     String uri = DomainAddress.parse(where).uri();
     if (!InstalledHook.exists(uri)) {
       return Optional.empty();

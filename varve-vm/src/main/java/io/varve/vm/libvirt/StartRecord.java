@@ -24,7 +24,9 @@ record StartRecord(String uri, StateFolders folders, VmIdentity domain) {
         .filter(file -> !file.contains("\n"))
         .forEach(file -> text.append("file ").append(file).append('\n'));
     originals.forEach(time ->
-        text.append(String.format(Locale.ROOT, "original %d.%09d\n", time.getEpochSecond(), time.getNano())));
+        text.append(
+            String.format(
+                Locale.ROOT, "original %d.%09d\n", time.getEpochSecond(), time.getNano())));
     try {
       Path record = folder(uri, folders).resolve(uuid);
       byte[] content = text.toString().getBytes(StandardCharsets.UTF_8);

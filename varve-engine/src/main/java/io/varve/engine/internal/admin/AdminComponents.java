@@ -109,7 +109,11 @@ public final class AdminComponents {
 
   public VmDirectory vmDirectory(Schedules schedules) {
     return new VmDirectoryImpl(
-        store.context, new VmRenamer(store.context, access.operations, access.connector, access.vmDisks, disk.disks), vm.protection, schedules);
+        store.context,
+        new VmRenamer(
+            store.context, access.operations, access.connector, access.vmDisks, disk.disks),
+        vm.protection,
+        schedules);
   }
 
   public SharedPools sharedPools() {

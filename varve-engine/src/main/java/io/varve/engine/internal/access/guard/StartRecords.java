@@ -24,12 +24,11 @@ public record StartRecords(Context context, VmConnector connector) {
             .flatMap(id -> context.read(tx -> tx.disk(id)).stream())
             .toList();
     List<Instant> originals =
-        disks.stream().flatMap(disk -> FormerFiles.creationOfOriginal(context, disk).stream()).toList();
-    List<Path> files =
         disks.stream()
-            .flatMap(disk -> FormerFiles.of(context, disk).stream())
-            .distinct()
+            .flatMap(disk -> FormerFiles.creationOfOriginal(context, disk).stream())
             .toList();
+    List<Path> files =
+        disks.stream().flatMap(disk -> FormerFiles.of(context, disk).stream()).distinct().toList();
     if (connector.catalog().unavailable(name) != null) {
       return;
     }

@@ -18,8 +18,8 @@ import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// The connections of deleted VMs, as the files `vms/.deleted-ID` of the home. They have what a pool
-/// must not be trusted with: the VM's address, and the paths of its firmware files.
+/// The connections of deleted VMs, as the files `vms/.deleted-ID` of the home. They have what a
+/// pool must not be trusted with: the VM's address, and the paths of its firmware files.
 public final class DeletedVms {
   private static final String PREFIX = ".deleted-";
   private static final String PLACE = "place-";
@@ -52,7 +52,11 @@ public final class DeletedVms {
 
   /// Records a VM whose disks are about to be deleted.
   public void add(
-      RegisteredVm vm, List<ResolvedDisk> disks, long untilMillis, boolean expendable, boolean saved)
+      RegisteredVm vm,
+      List<ResolvedDisk> disks,
+      long untilMillis,
+      boolean expendable,
+      boolean saved)
       throws IOException {
     UUID id = Objects.requireNonNull(vm.vmId());
     VmConnection connection =
@@ -71,7 +75,10 @@ public final class DeletedVms {
             .with("saved", saved)
             .withList(
                 "created",
-                files.stream().filter(it -> created.contains(it.file())).map(VmFile::name).toList());
+                files.stream()
+                    .filter(it -> created.contains(it.file()))
+                    .map(VmFile::name)
+                    .toList());
     files.forEach(file -> args.with(PLACE + file.name(), file.file()));
     AtomicFile.of(folder.resolve(PREFIX + id)).write(args.encode());
   }
@@ -80,7 +87,8 @@ public final class DeletedVms {
   public List<Entry> all() throws IOException {
     List<Entry> all = new ArrayList<>();
     if (Files.isDirectory(folder)) {
-      try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, PREFIX + "?".repeat(36))) {
+      try (DirectoryStream<Path> files =
+          Files.newDirectoryStream(folder, PREFIX + "?".repeat(36))) {
         for (Path file : files) {
           try {
             all.add(decode(VmConnections.readOrEmpty(file)));

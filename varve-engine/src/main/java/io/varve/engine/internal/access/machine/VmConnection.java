@@ -49,7 +49,8 @@ record VmConnection(
   }
 
   VmConnection withRows(UUID rows, List<VmRow.Pool> in) {
-    return new VmConnection(name, address, rows, identity, in, disks, schedule, mirrors, detached, follows);
+    return new VmConnection(
+        name, address, rows, identity, in, disks, schedule, mirrors, detached, follows);
   }
 
   VmConnection withDisks(@Nullable List<RecordedDisk> changed) {
@@ -58,15 +59,18 @@ record VmConnection(
   }
 
   VmConnection withSchedule(@Nullable String changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, changed, mirrors, detached, follows);
+    return new VmConnection(
+        name, address, id, identity, pools, disks, changed, mirrors, detached, follows);
   }
 
   VmConnection withMirrors(Mirrors.@Nullable Settings changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, schedule, changed, detached, follows);
+    return new VmConnection(
+        name, address, id, identity, pools, disks, schedule, changed, detached, follows);
   }
 
   VmConnection withDetached(List<UUID> changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, schedule, mirrors, changed, follows);
+    return new VmConnection(
+        name, address, id, identity, pools, disks, schedule, mirrors, changed, follows);
   }
 
   VmConnection following() {

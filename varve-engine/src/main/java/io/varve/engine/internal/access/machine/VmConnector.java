@@ -106,11 +106,13 @@ public final class VmConnector {
   }
 
   /// See [VmLink#refuseStartOn].
-  public static Optional<Path> refuseStartOn(RegisteredVm vm, VmIdentity identity, List<Path> files, List<Instant> originals)
+  public static Optional<Path> refuseStartOn(
+      RegisteredVm vm, VmIdentity identity, List<Path> files, List<Instant> originals)
       throws VmException {
     String address = vm.guestAddress();
     return VmLinks.of(address)
-        .refuseStartOn(address.substring(address.indexOf(':') + 1), identity, vm.name(), files, originals);
+        .refuseStartOn(
+            address.substring(address.indexOf(':') + 1), identity, vm.name(), files, originals);
   }
 
   /// See [VmLink#restoreNetwork].

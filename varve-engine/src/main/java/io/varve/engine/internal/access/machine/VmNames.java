@@ -134,7 +134,8 @@ public final class VmNames {
       due.put(name, new DueRename(id, name, suggestion, cause));
     }
     if (namesake != null && !namesake.equals(own)) {
-      ambiguous.add(new Ambiguity(name, own == null ? null : own.name(), namesake.id(), suggestion));
+      ambiguous.add(
+          new Ambiguity(name, own == null ? null : own.name(), namesake.id(), suggestion));
     }
   }
 
@@ -236,7 +237,8 @@ public final class VmNames {
               .anyMatch(store -> store.placeOf(file.name()).equals(Optional.of(file.file())));
       if (FirmwareStore.Kind.UEFI.includes(file.name()) && (derived || shared)) {
         Path own =
-            file.file().resolveSibling(domain + (derived ? name.substring(former.length()) : "_" + name));
+            file.file()
+                .resolveSibling(domain + (derived ? name.substring(former.length()) : "_" + name));
         if (!taken && Files.exists(file.file())) {
           Files.move(file.file(), own);
         }

@@ -32,10 +32,7 @@ public final class VmDirectoryImpl implements VmDirectory {
   private final Schedules schedules;
 
   public VmDirectoryImpl(
-      Context context,
-      VmRenamer renamer,
-      VmProtection protection,
-      Schedules schedules) {
+      Context context, VmRenamer renamer, VmProtection protection, Schedules schedules) {
     this.schedules = schedules;
     this.protection = protection;
     this.context = context;

@@ -102,10 +102,11 @@ public record VmRenamer(
   }
 
   private List<DiskAddress> addresses(String vm) throws IOException {
-    return new VmMembership(context).of(connector.catalog().require(vm)).disks().stream()
-        .map(disk -> DiskAddress.parse(disk).diskOnly())
-        .distinct()
-        .toList();
+    return new VmMembership(context)
+        .of(connector.catalog().require(vm)).disks().stream()
+            .map(disk -> DiskAddress.parse(disk).diskOnly())
+            .distinct()
+            .toList();
   }
 
   private void requirePossible(String vm, UUID id, String newName, List<ResolvedDisk> found)
@@ -222,10 +223,11 @@ public record VmRenamer(
     if (vm.isServed() || hasExport(vm, disk)) {
       return Optional.of("the guest requests it from varve serve by that name");
     }
-    return new VmMembership(context).vmsOf(disk.disk().id()).stream()
-        .filter(other -> !other.equals(vm.name()))
-        .findFirst()
-        .map("VM '%s' has it too"::formatted);
+    return new VmMembership(context)
+        .vmsOf(disk.disk().id()).stream()
+            .filter(other -> !other.equals(vm.name()))
+            .findFirst()
+            .map("VM '%s' has it too"::formatted);
   }
 
   private boolean hasExport(RegisteredVm vm, ResolvedDisk disk) throws IOException {

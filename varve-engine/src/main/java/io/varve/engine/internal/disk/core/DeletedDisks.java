@@ -99,7 +99,8 @@ public record DeletedDisks(
               each.poolDir.row().name() + "/" + each.top.name(),
               Instant.ofEpochMilli(each.top.untilMillis()),
               each.snapshots.size(),
-              bytes, each.top.snapshot());
+              bytes,
+              each.top.snapshot());
         })
         .toList();
   }

@@ -451,8 +451,8 @@ final class UpkeepRun {
         .toList();
   }
 
-  /// True if the pool is nearly full, or if only the states that reverts and deletes of VMs have kept
-  /// stop a schedule.
+  /// True if the pool is nearly full, or if only the states that reverts and deletes of VMs have
+  /// kept stop a schedule.
   private boolean isShort(PoolDirectory poolDir, List<ScheduleTarget> units) {
     if (FreeSpaceGuard.in(context, poolDir.root()).isShort()) {
       return true;

@@ -91,8 +91,8 @@ public record RemarkRow(
     READ,
     /// A job that merges into an active layer, and deletes it at once.
     JOB,
-    /// A revert or the delete of a VM, which keeps the state that it replaces until the snapshot expires. It is not
-    /// replicated, and upkeep deletes it earlier if space is short.
+    /// A revert or the delete of a VM, which keeps the state that it replaces until the snapshot
+    /// expires. It is not replicated, and upkeep deletes it earlier if space is short.
     REVERT;
 
     /// True if the snapshot is taken only as a step of another operation.

@@ -95,11 +95,7 @@ final class VmDeletePlanner {
     if (!vm.isMirrored()) {
       readDomain(deletes);
     }
-    this.interrupted =
-        records
-            .find(vm.vmId())
-            .filter(this::isInterrupted)
-            .orElse(null);
+    this.interrupted = records.find(vm.vmId()).filter(this::isInterrupted).orElse(null);
     boolean wantsDefault = wantsDefaultGrace();
     this.obstacle = wantsDefault || !shortestPeriod(spec.grace()).isZero() ? obstacle() : null;
     this.expendable = wantsDefault && obstacle == null;
@@ -191,7 +187,8 @@ final class VmDeletePlanner {
       }
     }
     try {
-      return new UndoSnapshots(context, connector, snapshotter.snapshotViews()).obstacle(own, false);
+      return new UndoSnapshots(context, connector, snapshotter.snapshotViews())
+          .obstacle(own, false);
     } catch (UnsupportedImageException e) {
       // A disk that cannot be read can still be deleted.
       return Problems.of(e).reason();
@@ -229,8 +226,11 @@ final class VmDeletePlanner {
         own.stream()
             .allMatch(disk ->
                 disk.poolDir().virtual()
-                    && Files.exists(disk.poolDir().file(PoolDirectory.fileName(disk.disk().activeLayer()))));
-    return !possible ? Duration.ZERO : expendable ? VmTrash.DEFAULT_GRACE : shortestPeriod(spec.grace());
+                    && Files.exists(
+                        disk.poolDir().file(PoolDirectory.fileName(disk.disk().activeLayer()))));
+    return !possible
+        ? Duration.ZERO
+        : expendable ? VmTrash.DEFAULT_GRACE : shortestPeriod(spec.grace());
   }
 
   /// A domain goes if it could not start without the deleted disks.
@@ -269,7 +269,9 @@ final class VmDeletePlanner {
                 found -> {
                   Set<String> taken = new HashSet<>();
                   for (ResolvedDisk disk : found) {
-                    context.read(tx -> tx.snapshots(disk.disk().id())).forEach(row -> taken.add(row.name()));
+                    context
+                        .read(tx -> tx.snapshots(disk.disk().id()))
+                        .forEach(row -> taken.add(row.name()));
                   }
                   return snapshotter
                       .takeOffline(

@@ -197,8 +197,7 @@ public record VmDeletes(
     }
   }
 
-  private VmTrash.Result delete(RegisteredVm entry, VmDeleteSpec spec)
-      throws IOException {
+  private VmTrash.Result delete(RegisteredVm entry, VmDeleteSpec spec) throws IOException {
     String vm = entry.name();
     disks.settle(vm);
     disks.recordedDisks(entry).forEach(this::recover);
@@ -245,7 +244,8 @@ public record VmDeletes(
       boolean empty =
           entry.isDirect() && context.read(tx -> tx.snapshots(disk.disk().id())).isEmpty();
       outcomes.put(
-          address, diskOperations.delete(address, true, empty ? Duration.ZERO : planner.grace(disk)));
+          address,
+          diskOperations.delete(address, true, empty ? Duration.ZERO : planner.grace(disk)));
     }
     if (plan.undefines()) {
       undefine(vm, !plan.files().isEmpty());

@@ -68,7 +68,12 @@ public record VmTrashImpl(
                   entry.id(),
                   entry.vm().name(),
                   Instant.ofEpochMilli(entry.untilMillis()),
-                  disks.stream().collect(Collectors.toMap(it -> Objects.requireNonNull(it.id()), RecordedDisk::address, (first, _) -> first)),
+                  disks.stream()
+                      .collect(
+                          Collectors.toMap(
+                              it -> Objects.requireNonNull(it.id()),
+                              RecordedDisk::address,
+                              (first, _) -> first)),
                   entry.expendable()));
         }
       }
