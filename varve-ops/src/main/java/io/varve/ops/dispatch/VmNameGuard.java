@@ -78,13 +78,36 @@ record VmNameGuard(Operation<?, ?> operation, Record request, OperationContext c
       vms.addAll(RequestNames.values(request, "vms"));
     }
     if (RecordFields.value(request, "what") instanceof String subject) {
-      String name = subject.replaceFirst("^vm:", "").replaceFirst("@.*", "");
-      if (subject.startsWith("vm:")
-          || (Names.isValid(name) && context.internals().vmDirectory().guest(name).isPresent())) {
-        vms.add(NameWithId.parse(name));
+      if (subject.startsWith("vm:")) {
+        vms.add(NameWithId.parse(withoutSnapshot(subject.substring("vm:".length()))));
+      } else {
+        addIfVm(subject, vms);
+      }
+    }
+    // Without a pool, `NAME@SNAPSHOT` is a VM's snapshot if there is such a VM.
+    if (RecordFields.value(request, "pool") == null) {
+      if (RecordFields.value(request, "snapshot") != null
+          && RecordFields.value(request, "disk") instanceof String disk) {
+        addIfVm(disk, vms);
+      }
+      for (String field : List.of("snapshots", "match")) {
+        if (RecordFields.value(request, field) instanceof List<?> snapshots) {
+          snapshots.forEach(each -> addIfVm(String.valueOf(each), vms));
+        }
       }
     }
     return vms;
+  }
+
+  private void addIfVm(String text, List<NameWithId> vms) {
+    String name = withoutSnapshot(text);
+    if (Names.isValid(name) && context.internals().vmDirectory().guest(name).isPresent()) {
+      vms.add(NameWithId.parse(name));
+    }
+  }
+
+  private static String withoutSnapshot(String text) {
+    return text.replaceFirst("(?s)@.*", "");
   }
 
   /// Performs the renames that are due, and returns the names that remain ambiguous.

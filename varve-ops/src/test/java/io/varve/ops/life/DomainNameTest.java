@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.hook.HookOperations;
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskView;
@@ -90,6 +91,23 @@ class DomainNameTest {
     assertThat(host.varve.disks().path(DiskAddress.disk("main", "web-data")))
         .isEqualTo(next.domain.files.get("vdb"));
     assertThat(disks()).containsExactly("next", "next-data", "web", "web-data");
+  }
+
+  @Test
+  void aSnapshotCommandDoesNotRevertTheFormerHolderOfAName() throws IOException {
+    Guest next = create("next");
+    snapshot("web", "one");
+    snapshot("next", "one");
+    GuestState before = next.state;
+    web.write("vda", 0, 1);
+    next.write("vda", 0, 2);
+    domrename(web, "web-old");
+    domrename(next, "web");
+
+    call(SnapshotOperations.REVERT, Map.of("disk", "web", "snapshot", "one"));
+
+    assertThat(web.domain.read()).isEqualTo(web.state);
+    assertThat(next.domain.read()).isEqualTo(before);
   }
 
   @Test

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// | situation | result |
 /// |---|---|
-/// | the domain of a VM that had its name is renamed | the VM gets the new name, once that is free |
+/// | its domain is renamed | the VM gets that name once it is free, unless it has a label |
 /// | the domain is gone, and another one has the VM's name | the VM becomes `NAME-deleted` |
 /// | another domain has the name of a VM that keeps it | the name is ambiguous |
 ///
