@@ -3,6 +3,7 @@ package io.varve.engine.internal.access.machine;
 
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -240,7 +241,7 @@ public final class VmNames {
             file.file()
                 .resolveSibling(domain + (derived ? name.substring(former.length()) : "_" + name));
         if (!taken && Files.exists(file.file())) {
-          Files.move(file.file(), own);
+          AtomicFile.of(file.file()).renameTo(String.valueOf(own.getFileName()));
         }
         files.add(new VmFile(file.name(), own));
       } else if (!shared) {
