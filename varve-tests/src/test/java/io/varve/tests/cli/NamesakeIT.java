@@ -244,8 +244,11 @@ class NamesakeIT {
         "<loader readonly='yes' type='pflash'>%s</loader><nvram>%s</nvram></os>"
             .formatted(bed.image("code.fd"), variables);
     bed.store(bed.stored("web").replace("</os>", firmware));
+    ok("vm snapshot web@old");
 
     ok("vm rename web shop");
+    bed.virsh("setmaxmem shop 64M --config");
+    ok("vm revert shop@old --yes");
 
     Path moved = variables.resolveSibling("shop_VARS.fd");
     assertThat(moved).hasContent("own");
