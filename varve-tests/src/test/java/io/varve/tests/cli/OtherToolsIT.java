@@ -3,6 +3,7 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.QemuTools;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.testkit.LibvirtDaemon;
@@ -83,6 +84,16 @@ class OtherToolsIT {
       }
       assertThat(bed.ok("upkeep")).contains("as @" + name);
       OtherTool.FORGOTTEN_OVERLAY.verify(bed, true);
+    }
+  }
+
+  @Test
+  void aSnapshotThatLibvirtDoesNotKnowGetsARecord() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      QemuTools.require().img("snapshot", "-c", "manual", bed.top().toString()).ok();
+      bed.ok("vm take-in web");
+
+      assertThat(bed.ok("snapshot show p/web@manual")).containsPattern("state +crash");
     }
   }
 

@@ -294,15 +294,39 @@ class VmAdoptIT {
     bed.virsh("destroy", vm);
     Files.deleteIfExists(bed.folder.resolve("lost"));
 
-    String report = adopt(vm);
-
+    String report = cli.ok("vm", "adopt", daemon.uri() + "#" + vm, "--pool", "p", "-n").out();
     assertThat(report).doesNotContain("'warm' is adopted without");
     assertThat(report.contains("'lost' is adopted without")).isEqualTo(external);
+
+    // The first is rolled back, and the second has adopted the disk.
+    adoptUntil(vm, "switch");
+    adoptUntil(vm, "record");
+    adopt(vm);
+
+    try (Stream<Path> files = Files.walk(bed.file(vm).getParent().resolveSibling("states"))) {
+      assertThat(files.filter(file -> file.endsWith("memory"))).hasSize(external ? 1 : 2);
+    }
     cli.ok("vm", "revert", vm + "@warm", "--resume", "--yes");
     bed.virsh("suspend", vm);
     monitor(vm, "o /b 0x70 0x7e");
     assertThat(monitor(vm, "i /b 0x71")).contains("= 0x5a");
     cli.ok("doctor");
+  }
+
+  private void adoptUntil(String vm, String lastStep) throws IOException {
+    Path home = bed.folder.resolve("home");
+    EngineConfig dying =
+        EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db")))
+            .withSteps((_, step) -> {
+              if (step.equals(lastStep)) {
+                throw new LinkageError("killed");
+              }
+            });
+    VmAdoptSpec spec =
+        new VmAdoptSpec("libvirt:" + daemon.uri() + "#" + vm, null, "p", List.of(), false, false);
+    try (Varve varve = Varve.open(dying)) {
+      assertThatThrownBy(() -> varve.relocations().adopt(spec)).hasMessage("killed");
+    }
   }
 
   private String monitor(String vm, String command) throws IOException {
