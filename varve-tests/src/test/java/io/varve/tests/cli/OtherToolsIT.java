@@ -3,10 +3,10 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.QemuTools;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.QemuTools;
 import io.varve.testkit.Shards;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -313,6 +313,22 @@ class VmAdoptIT {
     cli.ok("doctor");
   }
 
+  @Test
+  void aVmKeepsItsSnapshotsWhenItsOnlyDiskIsReplaced() throws IOException {
+    daemon.define("swap", image("old.qcow2"));
+    adopt("swap");
+    bed.virsh("detach-disk", "swap", "vda", "--config");
+    String file = image("new.qcow2").toString();
+    bed.virsh("attach-disk", "swap", file, "vdb", "--subdriver", "qcow2", "--config");
+    cli.ok("disk", "rename", "p/swap", "old");
+
+    assertThat(adopt("swap")).contains("snapshots: adopted-2");
+    Cli.Result shown = cli.ok("vm", "show", "swap");
+    assertThat(shown.out() + shown.err())
+        .contains("p/old is no longer attached, but part of @adopted\n")
+        .doesNotContain("not listed");
+  }
+
   private void adoptUntil(String vm, String lastStep) throws IOException {
     Path home = bed.folder.resolve("home");
     EngineConfig dying =

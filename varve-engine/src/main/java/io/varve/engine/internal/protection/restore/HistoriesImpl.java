@@ -135,14 +135,12 @@ record HistoriesImpl(Context context, ReplicationDependencies replication, Engin
   private List<UUID> ids(List<ResolvedDisk> disks, VmSnapshotView view) {
     List<UUID> ids = new ArrayList<>();
     for (ResolvedDisk disk : disks) {
-      UUID member = view.ids().get(disk.address());
-      if (member != null && disk.poolDir().virtual()) {
-        snapshot(disk, view.name())
-            .ifPresent(row -> ids.addAll(List.of(origin(disk, row), row.id())));
-      } else if (member != null) {
-        ids.add(member);
+      if (view.ids().containsKey(disk.address()) && disk.poolDir().virtual()) {
+        snapshot(disk, view.name()).ifPresent(row -> ids.add(origin(disk, row)));
       }
     }
+    // These include the disks that the VM no longer has.
+    ids.addAll(view.ids().values());
     return ids;
   }
 

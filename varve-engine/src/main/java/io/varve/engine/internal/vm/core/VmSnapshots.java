@@ -184,6 +184,11 @@ public final class VmSnapshots {
         : Optional.ofNullable(resolver(disks).all(idOf(vm), byMember()).get(name));
   }
 
+  /// The names of the VM's snapshots if it has none of their disks any more.
+  public Set<String> namesWithoutDisks(String vm) throws IOException {
+    return resolver(List.of()).all(idOf(vm), byMember()).keySet();
+  }
+
   /// Like [#find].
   ///
   /// @throws NotFoundException if there is none

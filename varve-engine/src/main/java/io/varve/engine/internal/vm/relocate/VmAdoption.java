@@ -90,7 +90,7 @@ record VmAdoption(
     boolean registered = false;
     try (VmScan scan = new VmScan(context, poolDir, spec)) {
       try (VmSession session = connect(name)) {
-        scan.scan(session);
+        scan.scan(session, vms.snapshots().namesWithoutDisks(name));
       }
       if (spec.dryRun()) {
         return scan.report(name, false);
@@ -169,7 +169,7 @@ record VmAdoption(
       VmIdentity identity = Objects.requireNonNull(session.vm().identity());
       String name = name(registered(identity), identity);
       try (VmSession named = connect(name)) {
-        scan.scan(named);
+        scan.scan(named, vms.snapshots().namesWithoutDisks(name));
       }
       return scan.report(name, false);
     }

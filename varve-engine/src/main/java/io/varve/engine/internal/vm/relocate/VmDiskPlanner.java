@@ -58,12 +58,19 @@ final class VmDiskPlanner {
   private final Map<SourceImage, String> kept = new LinkedHashMap<>();
 
   /// @param instant the time of the adoption, which is the same for all disks
-  VmDiskPlanner(Context context, SourceTree tree, ForeignSnapshots foreign, long instant) {
+  /// @param reserved names that the VM's snapshots already have
+  VmDiskPlanner(
+      Context context,
+      SourceTree tree,
+      ForeignSnapshots foreign,
+      long instant,
+      Set<String> reserved) {
     this.instant = instant;
     this.context = context;
     this.tree = tree;
     this.foreign = foreign;
     this.names = new HashSet<>(foreign.names());
+    names.addAll(reserved);
   }
 
   /// Decides which files stay where they are. The backing files of such a file stay too, so that it

@@ -77,6 +77,7 @@ public final class VmScan implements Closeable {
   private final List<ForeignMemory> memories = new ArrayList<>();
   private boolean running;
   private long instant;
+  private Set<String> reserved = Set.of();
   private Set<String> marked = Set.of();
 
   public VmScan(Context context, PoolDirectory poolDir, VmAdoptSpec spec) {
@@ -96,8 +97,9 @@ public final class VmScan implements Closeable {
     this.spec = spec;
   }
 
+  /// @param former the names of the snapshots that the VM has on disks that it has lost
   /// @throws RefusedException if the VM cannot be adopted
-  public void scan(VmSession session) throws IOException {
+  public void scan(VmSession session, Set<String> former) throws IOException {
     VmStorage storage = Handover.storageOf(session);
     running = session.vm().state() != VmState.OFF;
     List<VmStorage.Drive> drives = storage.drives();
@@ -119,6 +121,8 @@ public final class VmScan implements Closeable {
       throw nothingToAdopt(session.name());
     }
     instant = context.now();
+    // If it has no other disk, `@adopted` becomes a snapshot of the VM.
+    reserved = snapshotNames.isEmpty() ? former : Set.of();
     for (SourceTree tree : trees) {
       plan(session.name(), tree, foreign, shared(tree, drives, readers), drives);
     }
@@ -234,7 +238,7 @@ public final class VmScan implements Closeable {
       Map<FileKey, String> shared,
       List<VmStorage.Drive> drives)
       throws IOException {
-    VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign, instant);
+    VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign, instant, reserved);
     planner.keep(folder, spec.copy(), shared);
     String device = tree.drive().disk().device();
     VmStorage.Drive first =
