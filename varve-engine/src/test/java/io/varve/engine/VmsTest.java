@@ -264,7 +264,8 @@ class VmsTest {
       }
       boolean died =
           bed.diesAt(
-              cut / 2, varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, !off)));
+              cut / 2,
+              varve -> varve.vms().revert("shop", "one", new VmRevertSpec(null, !off, true)));
       file(cut % 3 == 0 ? "a" : "b");
       file(cut % 3 == 0 ? "b" : "a");
       vm.close();
