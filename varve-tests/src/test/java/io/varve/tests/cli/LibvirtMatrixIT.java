@@ -215,8 +215,13 @@ class LibvirtMatrixIT {
       assertThat(bed.liveDiskSettings("web")).isEqualTo(live);
       assertThat(bed.stored("web")).contains(bed.file("web-logs").toString());
 
-      bed.cli.ok("vm", "revert", "web@one", "--restart", "--yes");
+      bed.cli.ok("vm", "revert", "web@one", "--restart", "--keep-definition", "--yes");
       assertThat(bed.settings("web")).isEqualTo(edited);
+      assertThat(bed.virsh("dumpxml", "web")).contains(bed.file("web-logs").toString());
+
+      // A snapshot has the pending edits, and each disk on the device that its guest saw.
+      bed.cli.ok("vm", "revert", "web@one", "--restart", "--yes");
+      assertThat(bed.settings("web")).isEqualTo(edited.replace("dev='sdb'", "dev='sda'"));
       assertThat(bed.virsh("dumpxml", "web")).contains(bed.file("web-logs").toString());
     }
   }
