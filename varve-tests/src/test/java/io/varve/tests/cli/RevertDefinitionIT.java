@@ -3,12 +3,21 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.SnapshotDefinition;
+import io.varve.engine.vm.SnapshotDefinition.Trust;
+import io.varve.engine.vm.VmFactory;
+import io.varve.engine.vm.VmLink;
+import io.varve.engine.vm.VmReversion;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.ServiceLoader;
+import java.util.Set;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -238,6 +247,30 @@ class RevertDefinitionIT {
     bed.virsh("change-media web sdc --eject --config");
     assertThat(ok("vm revert web@good --restart --yes")).contains("install.iso is missing");
     assertThat(bed.virsh("domstate", "web")).doesNotContain("shut off");
+  }
+
+  @Test
+  void aQemuThatWasUpgradedSinceReplacesItsPredecessor() throws IOException {
+    define(VirtInstall.BIOS, "");
+    String old =
+        bed.stored("web")
+            .replaceFirst("<emulator>[^<]+", "<emulator>/opt/former/qemu")
+            .replaceFirst("pc-i440fx-[.0-9]+", "pc-i440fx-1.4");
+    Path file = bed.file("web");
+    SnapshotDefinition snapshot = new SnapshotDefinition(old, Map.of("vda", file), Trust.LOCAL);
+    VmFactory factory =
+        ServiceLoader.load(VmLink.class).stream()
+            .map(ServiceLoader.Provider::get)
+            .filter(link -> link.scheme().equals("libvirt"))
+            .findFirst()
+            .orElseThrow()
+            .factory(daemon.uri() + "#web");
+
+    assertThat(
+            factory.revert(new VmReversion(snapshot, Set.of(file), Set.of(), List.of(), List.of())))
+        .extracting(VmCloneChange::item)
+        .contains("emulator /opt/former/qemu", "machine type pc-i440fx-1.4");
+    bed.start("web");
   }
 
   @Test

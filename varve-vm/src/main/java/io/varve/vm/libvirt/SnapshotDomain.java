@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
 
 /// Prepares the definition in a snapshot for a [DomainBuilder], which makes that of a revert or a
-/// clone from it. The disks in pools get their active layers, and a medium that is gone is ejected.
+/// clone from it. The disks in pools get their active layers. A medium that is gone is ejected, and
+/// an emulator or a machine type that is gone is replaced.
 final class SnapshotDomain {
   private final SnapshotDefinition snapshot;
   private final Definition then;
@@ -58,6 +59,80 @@ final class SnapshotDomain {
     if (present != null) {
       takeVariablesPath(present);
     }
+    replaceMissingEmulator();
+    replaceMissingMachine(connection);
+  }
+
+  /// libvirt does not store a definition whose emulator is gone. Without one, it takes its default.
+  private void replaceMissingEmulator() {
+    String own = present == null ? "" : emulator(present);
+    for (Element emulator : Xml.descendants(then.root(), "devices", "emulator")) {
+      String program = emulator.getTextContent().strip();
+      if (!program.equals(own) && Files.notExists(Path.of(program))) {
+        replaced("emulator " + program, own.isEmpty() ? "libvirt's default" : own);
+        emulator.setTextContent(own);
+        if (own.isEmpty()) {
+          emulator.getParentNode().removeChild(emulator);
+        }
+      }
+    }
+  }
+
+  /// QEMU removes old machine types. The capabilities describe only the emulators of packages.
+  private void replaceMissingMachine(LibvirtConnection connection)
+      throws VmException, LibvirtException {
+    Element type = type(then).orElse(null);
+    String machine = type == null ? "" : type.getAttribute("machine");
+    if (type == null
+        || machine.isEmpty()
+        || (present != null
+            && type(present)
+                .filter(own -> own.getAttribute("machine").equals(machine))
+                .isPresent())) {
+      return;
+    }
+    Element capabilities = Xml.parse(connection.capabilities()).getDocumentElement();
+    List<Element> listed = new ArrayList<>();
+    for (Element arch : Xml.descendants(capabilities, "guest", "arch")) {
+      if (arch.getAttribute("name").equals(type.getAttribute("arch"))
+          && Xml.children(arch, "emulator").stream()
+              .anyMatch(each -> List.of("", each.getTextContent()).contains(emulator(then)))) {
+        listed.addAll(Xml.children(arch, "machine"));
+        listed.addAll(Xml.descendants(arch, "domain", "machine"));
+      }
+    }
+    MachineTypes machines = new MachineTypes(listed);
+    if (!listed.isEmpty() && !machines.has(machine)) {
+      String equivalent =
+          machines
+              .equivalent(machine)
+              .orElseThrow(() ->
+                  new VmException(
+                      "this host's QEMU lacks the snapshot's machine type '%s'"
+                          .formatted(AllowList.printable(machine)),
+                      "Install a QEMU that has it. " + DomainRevert.KEEP));
+      replaced("machine type " + machine, equivalent);
+      type.setAttribute("machine", equivalent);
+    }
+  }
+
+  private static String emulator(Definition definition) {
+    return Xml.descendants(definition.root(), "devices", "emulator").stream()
+        .map(each -> each.getTextContent().strip())
+        .findFirst()
+        .orElse("");
+  }
+
+  private static Optional<Element> type(Definition definition) {
+    return Xml.descendants(definition.root(), "os", "type").stream().findFirst();
+  }
+
+  private void replaced(String item, String substitute) {
+    omitted.add(
+        new VmCloneChange(
+            VmCloneChange.Kind.CHANGED,
+            AllowList.printable(item),
+            substitute + " instead, because this host no longer has it"));
   }
 
   private static void pointAt(DefinedDisk disk, Path layer) {
