@@ -45,6 +45,7 @@ class FencingRulesTest {
           "ReturnFiles",
           "SocketGroup",
           "StateFileCopy",
+          "StoredExclusions",
           // Its scratch directory is beside the files of a pool, and belongs to one probe.
           "StoreContract",
           "UsageStore",

@@ -93,7 +93,7 @@ final class VmSnapshots {
       text =
           "Each disk has the snapshot as DISK@NAME. It covers every writable disk, or"
               + " fails. If a disk of a libvirt domain is in no pool, Varve offers to adopt it."
-              + " Disks that 'varve vm protect --exclude' has excluded, or that are marked"
+              + " Disks that 'vm protect --exclude' has excluded, or that are marked"
               + " snapshot='no', are left out and listed.")
   @OptionGroup(
       title = "The kind of snapshot",
