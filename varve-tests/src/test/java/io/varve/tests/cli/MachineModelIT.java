@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("libvirt")
 @Shards(2)
 class MachineModelIT {
-  private static final Pattern UNDO = Pattern.compile("to undo: varve (.*)");
+  private static final Pattern UNDO = Pattern.compile("to undo[^\n]*: varve (.*)");
 
   private enum Change {
     RENAME,
