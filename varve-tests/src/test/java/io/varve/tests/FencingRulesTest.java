@@ -25,6 +25,7 @@ class FencingRulesTest {
           "AtomicFile",
           "AttachmentMigration",
           "CloneVm",
+          "DeletedVms",
           "DiskWriters",
           "ExportConfig",
           "FirmwareUndo",
@@ -53,6 +54,7 @@ class FencingRulesTest {
           "VmClones",
           "VmConnections",
           "VmDeletes",
+          "VmNames",
           "VmPaths",
           "VmScan",
           "WriteCopy");

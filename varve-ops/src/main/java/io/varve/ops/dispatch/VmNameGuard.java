@@ -4,7 +4,9 @@ package io.varve.ops.dispatch;
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.vm.RenameVm;
+import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.CatalogException;
 import io.varve.engine.text.Names;
 import io.varve.engine.view.NameWithId;
 import io.varve.engine.view.VmDirectory;
@@ -55,7 +57,10 @@ record VmNameGuard(Operation<?, ?> operation, Record request, OperationContext c
 
   void run() throws IOException {
     List<NameWithId> vms = STEPS.contains(operation.id()) ? List.of() : namedVms();
-    if (vms.isEmpty() && !OF_ALL_VMS.contains(operation.id())) {
+    if (vms.isEmpty()) {
+      if (OF_ALL_VMS.contains(operation.id())) {
+        updateAll();
+      }
       return;
     }
     for (Ambiguity each : update(vms.stream().map(NameWithId::name).distinct().toList())) {
@@ -67,6 +72,18 @@ record VmNameGuard(Operation<?, ?> operation, Record request, OperationContext c
         }
         context.warn(refusal.problem().detail());
       }
+    }
+  }
+
+  /// The request selects no VM by its name, so it can run with the former names. Upkeep must run,
+  /// because it reports to the hooks what is wrong with the home.
+  private void updateAll() {
+    try {
+      update(List.of());
+    } catch (CancelledException e) {
+      throw e;
+    } catch (IOException | VarveException | CatalogException e) {
+      context.warn("the names of the VMs cannot be checked: " + Problems.of(e).detail());
     }
   }
 

@@ -23,9 +23,10 @@ final class ManagedDomain {
   private static final Pattern INCIDENTAL =
       Pattern.compile(
           "(?s)\\s*(<name>[^<]*</name>|<metadata>.*?</metadata>|<source file='[^']*'/>"
+              + "|<nvram>[^<]*</nvram>"
               + "|<backingStore/>|<backingStore type.*?</backingStore>(\\s*</backingStore>)*)");
 
-  /// @param definition the stored XML, without the name, the metadata and the files of disks
+  /// @param definition the stored XML, without the name, the metadata and the paths of its files
   /// @param disks the first byte of each disk, by its device
   record State(String definition, Map<String, Integer> disks) {}
 

@@ -204,7 +204,7 @@ public final class VmCatalog {
         served == null ? guestAddress : new GuestAddress(served.server(), guestAddress).toString();
     VmConnection changed = connection(name).withAddress(address, id);
     boolean renamed = !guestAddress.equals(before.guestAddress());
-    connections.write(renamed && VmNames.hasDomainName(before) ? changed.following() : changed);
+    connections.write(renamed && DomainName.isUsedBy(before) ? changed.following() : changed);
   }
 
   /// True if a connected VM had this disk when it was last reached.

@@ -54,9 +54,7 @@ public final class VmConnector {
 
   /// Returns the address of another VM on the same hypervisor.
   public static String addressBeside(String address, String name) {
-    int colon = address.indexOf(':');
-    return address.substring(0, colon + 1)
-        + VmLinks.of(address).beside(address.substring(colon + 1), name);
+    return VmLinks.addressBeside(address, name);
   }
 
   /// Every VM of the hypervisor that an address refers to.

@@ -97,4 +97,10 @@ final class VmLinks {
         .flatMap(link -> link.addressesOf(process).stream())
         .toList();
   }
+
+  /// The address of another VM on the same hypervisor.
+  static String addressBeside(String address, String name) {
+    int colon = address.indexOf(':');
+    return address.substring(0, colon + 1) + of(address).beside(address.substring(colon + 1), name);
+  }
 }

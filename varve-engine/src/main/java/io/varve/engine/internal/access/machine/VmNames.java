@@ -61,17 +61,6 @@ public final class VmNames {
     return Names.isValid(domain) ? domain : FreeNames.derive(domain, new HashSet<>());
   }
 
-  /// True if a VM is named after its domain, as that was last recorded.
-  static boolean hasDomainName(RegisteredVm vm) {
-    String domain = domainName(vm);
-    return vm.name().equals(domain) || vm.name().equals(FreeNames.derive(domain, new HashSet<>()));
-  }
-
-  private static String domainName(RegisteredVm vm) {
-    String address = vm.guestAddress();
-    return address.substring(VmConnector.addressBeside(address, "").length());
-  }
-
   private static String hypervisor(RegisteredVm vm) {
     return VmConnector.addressBeside(vm.guestAddress(), "*");
   }
@@ -115,7 +104,7 @@ public final class VmNames {
     VmIdentity own = find(domains, each -> each.id().equals(vm.id()));
     VmIdentity namesake = find(domains, each -> each.name().equals(name));
     if (own == null) {
-      if (namesake == null && hasDomainName(vm)) {
+      if (namesake == null && DomainName.isUsedBy(vm)) {
         namesake = find(domains, each -> isAt(vm, each.name()));
       }
       if (namesake == null) {
@@ -220,7 +209,7 @@ public final class VmNames {
   /// libvirt derives the path of the UEFI variables from the domain's name. A revert writes to the
   /// recorded paths, which must therefore not be those of a domain that has the former name.
   private void separateFirmware(RegisteredVm vm, String domain) throws IOException {
-    String former = domainName(vm);
+    String former = DomainName.of(vm);
     List<FirmwareStore> foreign = List.of();
     boolean taken = VmConnector.isTaken(vm.guestAddress());
     if (taken) {

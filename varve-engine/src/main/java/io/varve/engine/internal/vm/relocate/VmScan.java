@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -244,6 +243,10 @@ public final class VmScan implements Closeable {
     VmStorage.Drive first =
         drives.stream().filter(drive -> drive.obstacle() == null).findFirst().orElseThrow();
     String name = first.equals(tree.drive()) ? vm : Names.withSuffix(vm, "-" + device);
+    // A disk that this VM or a former namesake had on the device keeps its name.
+    for (int i = 1; isTaken(name); i++) {
+      name = Names.withSuffix(vm, "-" + device + (i == 1 ? "" : "-" + i));
+    }
     VmDiskPlan plan = planner.plan(vm, name, running);
     long bytes = 0;
     for (Map.Entry<SourceImage, String> kept : planner.kept().entrySet()) {
@@ -275,30 +278,20 @@ public final class VmScan implements Closeable {
     snapshotNames.put(device, plan.layers().stream().map(VmDiskPlan.Frozen::snapshot).toList());
   }
 
+  private boolean isTaken(String name) {
+    PoolDirectory target = poolDir;
+    return target != null && context.read(tx -> tx.disk(target.row().id(), name)).isPresent();
+  }
+
   private void requirePossible() {
     if (poolDir != null) {
       Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
-      requireFreeNames(poolDir);
     }
     FreeSpaceGuard.requireForLayer(context, folder);
     long bytes =
         items.stream().mapToLong(Item::copyBytes).sum()
             + memories.stream().mapToLong(ForeignMemory::bytes).sum();
     FreeSpaceGuard.in(context, folder).require("the adoption", bytes);
-  }
-
-  private void requireFreeNames(PoolDirectory poolDir) {
-    for (Item item : items) {
-      String name = item.plan.name();
-      if (context.read(tx -> tx.disk(poolDir.row().id(), name)).isPresent()) {
-        throw new AlreadyExistsException(
-            ProblemCode.DISK_EXISTS,
-            "%s would become disk '%s/%s', which already exists"
-                .formatted(item.plan.device(), poolDir.row().name(), name),
-            "Give the VM another name with 'varve vm adopt DOMAIN --name NAME', or rename that disk: varve disk rename %s/%s %<s-old"
-                .formatted(poolDir.row().name(), name));
-      }
-    }
   }
 
   List<Item> items() {
