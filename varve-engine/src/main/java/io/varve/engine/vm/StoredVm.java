@@ -38,6 +38,11 @@ public interface StoredVm {
     throw new VmException("Varve cannot rename this kind of VM", "Rename it yourself.");
   }
 
+  /// Checks that no other VM uses the file of this VM's UEFI variables.
+  ///
+  /// @throws VmException if one does, with the fix
+  default void requireOwnVariables() throws VmException {}
+
   /// The definition with its passwords, in the form of [NewVm#definition].
   default String definition() throws VmException {
     throw new VmException("Varve cannot read the definition of this kind of VM", "");

@@ -13,12 +13,15 @@ import java.util.Set;
 /// @param leftOut the VM's devices whose disks stay attached
 /// @param served the disks that come from a server. The new definition names their files
 /// @param files the snapshot's UEFI variables and TPM state
+/// @param deleted the layers of deleted disks that the definition names. They may still exist, for
+///   clones or for an undelete
 public record VmReversion(
     SnapshotDefinition snapshot,
     Set<Path> reverted,
     Set<String> leftOut,
     List<GivenDisk> served,
-    List<VmFile> files) {
+    List<VmFile> files,
+    Set<Path> deleted) {
 
   /// @param differs the stored definition has to be replaced
   /// @param changes each difference from the stored definition, and each part of the snapshot's

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.Operation;
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.SendDisks;
 import io.varve.api.disk.DeletedDisk;
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.vm.ExcludedDisk;
@@ -181,6 +183,15 @@ class DeletedVmTest {
         .contains(
             outside.toString(), "main/web-data", "main/twin", web.domain.variables.toString());
     assertThat(disks()).containsExactly("twin", "web-data");
+  }
+
+  @Test
+  void aReplicaIsNotAFormerDisk() {
+    snapshot("web", "one");
+    host.call(
+        CopyOperations.SEND, new SendDisks("vm:web", "fast", true, false, null, false, false));
+
+    assertThat(delete("web").excluded()).isEmpty();
   }
 
   @Test

@@ -174,6 +174,102 @@ class RevertDefinitionIT {
     assertThat(bed.settings("web")).isEqualTo(large);
   }
 
+  /// Reverts, and returns the command that undoes it.
+  private String revert(String snapshot) {
+    String out = ok("vm revert web@%s --yes".formatted(snapshot));
+    assertThat(out).contains("to undo");
+    return out.replaceFirst("(?s).*(vm revert web@\\S+).*", "$1") + " --yes";
+  }
+
+  @Test
+  void theUndoOfUnchangedDisksHasThePresentDefinition() throws IOException {
+    define(VirtInstall.BIOS, "");
+    ok("vm snapshot web@one");
+    attach(bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@two");
+    bed.virsh("detach-disk web vdb --config");
+    write("data", 2);
+
+    ok(revert("one"));
+
+    assertThat(bed.virsh("domblklist", "web")).doesNotContain("vdb");
+    assertThat(read("data")).isEqualTo(2);
+  }
+
+  @Test
+  void aRevertThatOnlySwapsDisksCanBeUndone() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@good");
+    String first = bed.file("web").toString();
+    String second = bed.file("data").toString();
+    edit(xml -> xml.replace(first, "FIRST").replace(second, first).replace("FIRST", second));
+
+    ok(revert("good"));
+
+    assertThat(bed.virsh("domblklist", "web")).containsPattern("vdb +" + bed.file("web"));
+  }
+
+  @Test
+  void aDiskOutsideTheSnapshotReturnsAfterItsLayerWasMerged() throws IOException {
+    define(VirtInstall.BIOS, "");
+    ok("vm snapshot web@good");
+    attach(bed.diskXml("data", "vdb"));
+    bed.start("web");
+    ok("vm snapshot web@partial --exclude vdb");
+    bed.virsh("destroy", "web");
+    String undo = revert("good");
+    Path former = bed.file("data");
+    ok("snapshot create p/data@passing");
+    ok("snapshot delete p/data@passing --yes");
+    assertThat(former).doesNotExist();
+
+    ok(undo);
+    assertThat(bed.virsh("domblklist", "web")).containsPattern("vdb +" + bed.file("data"));
+    bed.virsh("detach-disk web vdb --config");
+    ok("vm revert web@partial --yes");
+    assertThat(bed.virsh("domblklist", "web")).containsPattern("vdb +" + bed.file("data"));
+  }
+
+  @Test
+  void theLayerOfADeletedDiskIsNotAttached() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb") + bed.diskXml("trash", "vdc"));
+    ok("vm snapshot web@good --exclude vdb --exclude vdc");
+    bed.virsh("detach-disk web vdb --config; detach-disk web vdc --config");
+    ok("clone fast p/data copy");
+    ok("disk delete p/data --with-snapshots --yes");
+    ok("disk delete p/trash --grace 1h --yes");
+
+    String out = ok("vm revert web@good --yes");
+
+    assertThat(bed.virsh("domblklist", "web")).doesNotContain("vdb", "vdc");
+    assertThat(out).contains("dropped disk vdb", "dropped disk vdc");
+  }
+
+  @Test
+  void theVariablesOfAnotherDomainAreNotOverwritten() throws IOException {
+    define(VirtInstall.UEFI, "");
+    bed.start("web");
+    bed.virsh("destroy", "web");
+    Path variables = daemon.variables("web");
+    String shared = "<nvram>%s</nvram></os>".formatted(variables);
+    UnaryOperator<String> share =
+        xml -> xml.contains("<nvram") ? xml : xml.replace("</os>", shared);
+    edit(share);
+    ok("vm snapshot web@good");
+    // A domain that is renamed keeps its file, and a new one of its former name gets that too.
+    bed.store(
+        bed.stored("web")
+            .replace("<name>web<", "<name>other<")
+            .replaceAll("(?s)<(uuid|disk|metadata)\\b.*?</\\1>", ""));
+    byte[] changed = Files.readAllBytes(variables);
+    changed[changed.length / 2] ^= 1;
+    Files.write(variables, changed);
+
+    requireRefused("vm revert web@good", "domain 'other' uses");
+
+    assertThat(variables).hasBinaryContent(changed);
+  }
+
   @Test
   void firmwareComesBackAndTheNameStays() throws IOException {
     define(VirtInstall.UEFI.withTpm(), "");
@@ -198,8 +294,7 @@ class RevertDefinitionIT {
     assertThat(bed.settings("web")).isEqualTo(bios);
 
     bed.virsh("destroy web; domrename web shop; setmaxmem shop 64M --config");
-    String name = ok("vm list --json").contains("\"name\": \"shop\"") ? "shop" : "web";
-    ok("vm revert %s@bios --yes".formatted(name));
+    ok("vm revert shop@bios --yes");
     assertThat(bed.settings("shop")).isEqualTo(bios.replace("<name>web<", "<name>shop<"));
   }
 
@@ -267,7 +362,8 @@ class RevertDefinitionIT {
             .factory(daemon.uri() + "#web");
 
     assertThat(
-            factory.revert(new VmReversion(snapshot, Set.of(file), Set.of(), List.of(), List.of())))
+            factory.revert(
+                new VmReversion(snapshot, Set.of(file), Set.of(), List.of(), List.of(), Set.of())))
         .extracting(VmCloneChange::item)
         .contains("emulator /opt/former/qemu", "machine type pc-i440fx-1.4");
     bed.start("web");

@@ -105,6 +105,8 @@ final class DomainRevert {
       if (successor.isPresent()) {
         unplaced.remove(successor.get());
         replace(disk, successor.get());
+      } else if (disk.file().filter(reversion.deleted()::contains).isPresent()) {
+        snapshot.omit(disk, "it was deleted");
       } else if (isReverted(disk) || !snapshot.omitIfMissing(disk)) {
         requireUnused(disk);
       }

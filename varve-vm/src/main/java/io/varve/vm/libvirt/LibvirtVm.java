@@ -420,6 +420,14 @@ final class LibvirtVm implements RunningVm {
     }
 
     @Override
+    public void requireOwnVariables() throws VmException {
+      answer(() -> {
+        stored.requireOwnVariables();
+        return true;
+      });
+    }
+
+    @Override
     public String definition() throws VmException {
       return answer(stored::definition);
     }

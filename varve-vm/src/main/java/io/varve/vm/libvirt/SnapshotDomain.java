@@ -182,6 +182,12 @@ final class SnapshotDomain {
     if (file == null) {
       return false;
     }
+    omit(disk, AllowList.printable(file.toString()) + " is missing");
+    return true;
+  }
+
+  /// Ejects a medium, or removes a disk.
+  void omit(DefinedDisk disk, String reason) {
     if (disk.isRemovable()) {
       List.of("source", "backingStore").forEach(name -> Xml.remove(disk.element(), name));
       // As libvirt defines an empty drive.
@@ -193,8 +199,7 @@ final class SnapshotDomain {
         new VmCloneChange(
             VmCloneChange.Kind.DROPPED,
             AllowList.printable((disk.isRemovable() ? "medium in " : "disk ") + disk.device()),
-            AllowList.printable(file.toString()) + " is missing"));
-    return true;
+            reason));
   }
 
   /// The domain keeps the file of its UEFI variables, whose path may have followed a rename.

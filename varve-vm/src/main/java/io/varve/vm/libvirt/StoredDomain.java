@@ -66,6 +66,18 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
   }
 
   @Override
+  public void requireOwnVariables() throws VmException {
+    try {
+      SharedState.requireOwnVariables(
+          domain.connection(),
+          new StoredDefinition(domain).read().root(),
+          StateFolders.of(uri, domain.connection()));
+    } catch (LibvirtException e) {
+      throw Refusal.of(domain, e);
+    }
+  }
+
+  @Override
   public String definition() throws VmException {
     try {
       return new StoredDefinition(domain).read().xml();

@@ -8,6 +8,7 @@ import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.state.StateRecord;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.view.VmDirectory;
@@ -69,6 +70,19 @@ public final class VmMembership {
       }
     }
     return new VmDirectory.Listing(vm.name(), disks, lost);
+  }
+
+  /// Adds the VM's id and its other disks to the record of a snapshot of the whole VM.
+  public StateRecord identify(StateRecord record) throws IOException {
+    Map<UUID, UUID> others = new LinkedHashMap<>();
+    for (RecordedDisk each :
+        catalog.find(record.vm()).map(RegisteredVm::recordedDisks).orElse(List.of())) {
+      UUID id = each.id();
+      if (id != null && record.disks().stream().noneMatch(member -> member.disk().equals(id))) {
+        context.read(tx -> tx.disk(id)).ifPresent(disk -> others.put(disk.activeLayer(), id));
+      }
+    }
+    return record.withVmId(catalog.id(record.vm()).orElse(null)).withOtherDisks(others);
   }
 
   /// The address of a disk; empty if it does not exist.

@@ -7,9 +7,11 @@ import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.vm.VmFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +25,8 @@ import org.jspecify.annotations.Nullable;
 /// @param files the VM's other files that were saved, with their original paths
 /// @param vmId as stored; all restored copies have [ReplicaState#INHERITED]. To identify the VM,
 ///   use [#permanentVmId]
+/// @param otherDisks the VM's disks that are not members, by their active layers at the time. The
+///   definition names those layers, which may have been merged since
 public record StateRecord(
     UUID id,
     String vm,
@@ -33,9 +37,11 @@ public record StateRecord(
     @Nullable String program,
     List<Member> disks,
     List<VmFile> files,
-    @Nullable UUID vmId) {
+    @Nullable UUID vmId,
+    Map<UUID, UUID> otherDisks) {
   private static final String VERSION_KEY = "varve-vm-state";
   private static final long VERSION = 1;
+  private static final String OTHER_DISK = "other-";
 
   /// One disk of the state, by ids because names can change.
   ///
@@ -45,6 +51,7 @@ public record StateRecord(
   public StateRecord {
     disks = List.copyOf(disks);
     files = List.copyOf(files);
+    otherDisks = Map.copyOf(otherDisks);
   }
 
   public StateRecord(
@@ -60,6 +67,20 @@ public record StateRecord(
     this(id, vm, name, takenMillis, asked, reached, program, disks, files, null);
   }
 
+  public StateRecord(
+      UUID id,
+      String vm,
+      String name,
+      long takenMillis,
+      Consistency asked,
+      @Nullable Consistency reached,
+      @Nullable String program,
+      List<Member> disks,
+      List<VmFile> files,
+      @Nullable UUID vmId) {
+    this(id, vm, name, takenMillis, asked, reached, program, disks, files, vmId, Map.of());
+  }
+
   /// Null if the VM had no id, if an earlier version saved the state, or if a copy has inherited
   /// it.
   public @Nullable UUID permanentVmId() {
@@ -68,11 +89,17 @@ public record StateRecord(
 
   public StateRecord withVmId(@Nullable UUID changed) {
     return new StateRecord(
-        id, vm, name, takenMillis, asked, reached, program, disks, files, changed);
+        id, vm, name, takenMillis, asked, reached, program, disks, files, changed, otherDisks);
+  }
+
+  public StateRecord withOtherDisks(Map<UUID, UUID> changed) {
+    return new StateRecord(
+        id, vm, name, takenMillis, asked, reached, program, disks, files, vmId, changed);
   }
 
   StateRecord sealed(Consistency now, List<VmFile> kept) {
-    return new StateRecord(id, vm, name, takenMillis, asked, now, program, disks, kept, vmId);
+    return new StateRecord(
+        id, vm, name, takenMillis, asked, now, program, disks, kept, vmId, otherDisks);
   }
 
   /// Replaces the provisional snapshot ids of these disks.
@@ -86,7 +113,8 @@ public record StateRecord(
                     byDisk.getOrDefault(each.disk, each.snapshot),
                     each.device))
             .toList();
-    return new StateRecord(id, vm, name, taken, asked, reached, program, bound, files, vmId);
+    return new StateRecord(
+        id, vm, name, taken, asked, reached, program, bound, files, vmId, otherDisks);
   }
 
   /// The same state after these disks have moved to a pool.
@@ -97,7 +125,7 @@ public record StateRecord(
                 moved.contains(it.disk) ? new Member(pool, it.disk, it.snapshot, it.device) : it)
             .toList();
     return new StateRecord(
-        id, vm, name, takenMillis, asked, reached, program, members, files, vmId);
+        id, vm, name, takenMillis, asked, reached, program, members, files, vmId, otherDisks);
   }
 
   /// True if all content has been written.
@@ -125,6 +153,7 @@ public record StateRecord(
     }
     args.withList("files", files.stream().map(VmFile::name).toList());
     files.forEach(file -> args.with("place-" + file.name(), file.file()));
+    new TreeMap<>(otherDisks).forEach((layer, disk) -> args.with(OTHER_DISK + layer, disk));
     return args.encode();
   }
 
@@ -145,6 +174,12 @@ public record StateRecord(
                 UUID.fromString(ids.get(2)),
                 args.text("device-" + i)));
       }
+      Map<UUID, UUID> others = new HashMap<>();
+      for (String key : args.keys()) {
+        if (key.startsWith(OTHER_DISK)) {
+          others.put(UUID.fromString(key.substring(OTHER_DISK.length())), args.id(key));
+        }
+      }
       String reached = args.textOrNull("reached");
       return new StateRecord(
           args.id("id"),
@@ -158,7 +193,8 @@ public record StateRecord(
           args.list("files").stream()
               .map(name -> new VmFile(name, Path.of(args.text("place-" + name))))
               .toList(),
-          args.idOrNull("vm-id"));
+          args.idOrNull("vm-id"),
+          others);
     } catch (IllegalArgumentException | IllegalStateException | IndexOutOfBoundsException _) {
       return null;
     }

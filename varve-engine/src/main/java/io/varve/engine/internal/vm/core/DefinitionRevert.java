@@ -37,8 +37,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -170,12 +172,18 @@ record DefinitionRevert(Context context, VmConnector connector, GivenDisks given
     }
     Map<String, Path> layers = new HashMap<>();
     attached(coverage).forEach(member -> layers.put(member.device(), activeFile(member.disk())));
+    Set<Path> deleted = new HashSet<>();
     for (VmDisk drive :
         VmConnector.factory(machine.guestAddress()).drives(text).orElse(List.of())) {
-      ResolvedDisk disk =
-          layers.containsKey(drive.device()) ? null : otherDisk(machine, drive, trust);
-      if (disk != null) {
-        layers.put(drive.device(), activeFile(disk));
+      UUID id = layers.containsKey(drive.device()) ? null : diskOf(drive, state);
+      if (id == null) {
+        continue;
+      }
+      List<ResolvedDisk> found = CloneVm.find(context, List.of(id));
+      if (found.isEmpty() && drive.writable()) {
+        deleted.add(drive.file());
+      } else if (!found.isEmpty() && staysOrReturns(machine, drive, found.getFirst(), trust)) {
+        layers.put(drive.device(), activeFile(found.getFirst()));
       }
     }
     List<GivenDisk> served = new ArrayList<>();
@@ -194,28 +202,36 @@ record DefinitionRevert(Context context, VmConnector connector, GivenDisks given
             .collect(Collectors.toSet()),
         machine.leftOut(),
         served,
-        state.files());
+        state.files(),
+        deleted);
   }
 
-  /// The disk of a drive that is not part of the snapshot, whose layer may be frozen by now. Null
-  /// if it is in no pool, if the drive reads one of its snapshots, or if the definition may not
-  /// give it to the VM.
-  private @Nullable ResolvedDisk otherDisk(Machine machine, VmDisk drive, Trust trust)
-      throws IOException {
-    LayerRow layer = new OwnFiles(context).layer(drive.file());
-    for (ResolvedDisk disk :
-        CloneVm.find(context, layer == null ? List.<UUID>of() : List.of(layer.disk()))) {
-      Path file = activeFile(disk);
-      if (machine.devices().stream()
-          .anyMatch(own -> own.file().equals(file) && (own.writable() || !drive.writable()))) {
-        return disk;
-      }
-      if (drive.writable() && trust.skipsAllowList()) {
-        requireUnused(machine, disk);
-        return disk;
-      }
+  /// The disk of a drive that is not part of the snapshot, whose layer may be frozen or merged by
+  /// now. Null if it is in no pool.
+  private @Nullable UUID diskOf(VmDisk drive, SavedVmState state) throws IOException {
+    UUID recorded =
+        PoolDirectory.layerOf(drive.file()).map(state.record().otherDisks()::get).orElse(null);
+    if (recorded != null) {
+      return recorded;
     }
-    return null;
+    LayerRow layer = new OwnFiles(context).layer(drive.file());
+    return layer == null ? null : layer.disk();
+  }
+
+  /// False if the drive reads one of the disk's snapshots, or if the definition may not give the
+  /// disk to the VM.
+  private boolean staysOrReturns(Machine machine, VmDisk drive, ResolvedDisk disk, Trust trust)
+      throws IOException {
+    Path file = activeFile(disk);
+    if (machine.devices().stream()
+        .anyMatch(own -> own.file().equals(file) && (own.writable() || !drive.writable()))) {
+      return true;
+    }
+    if (drive.writable() && trust.skipsAllowList()) {
+      requireUnused(machine, disk);
+      return true;
+    }
+    return false;
   }
 
   private Path activeFile(ResolvedDisk disk) {

@@ -327,7 +327,10 @@ final class VmDeletePlanner {
     Set<UUID> ids = new LinkedHashSet<>(membership.detached(vm.name()).keySet());
     recorded.forEach(disk -> ids.add(disk.disk().id()));
     for (SavedVmState state : new VmStates(context).all()) {
-      if (vm.vmId() != null && vm.vmId().equals(state.record().vmId())) {
+      // A replica's records have the VM's id too.
+      boolean replica =
+          state.isReceived() && state.record().disks().stream().noneMatch(it -> isOwn(it.disk()));
+      if (!replica && vm.vmId() != null && vm.vmId().equals(state.record().vmId())) {
         state.record().disks().forEach(member -> ids.add(member.disk()));
       }
     }

@@ -11,6 +11,7 @@ import io.varve.engine.internal.store.state.ReturnFiles;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
@@ -88,6 +89,33 @@ public final class VmFileRestore {
               "Run Varve as root, or as the user of a session daemon.");
         }
       }
+    }
+  }
+
+  /// Refuses to overwrite UEFI variables that another VM uses too. A renamed domain keeps its file,
+  /// and libvirt gives the same one to a new domain of the former name.
+  void requireOwnVariables(String vm, List<VmFile> destinations, SavedVmState state)
+      throws IOException {
+    boolean overwrites = false;
+    for (VmFile saved : state.files()) {
+      for (VmFile destination : destinations) {
+        overwrites |=
+            Kind.UEFI.includes(saved.name())
+                && destination.name().equals(saved.name())
+                && Files.isReadable(destination.file())
+                && !VariablesFile.isSame(destination.file(), saved.file());
+      }
+    }
+    if (!overwrites) {
+      return;
+    }
+    try (VmSession session = connector.hypervisor(vm)) {
+      StoredVm stored = session.vm().stored();
+      if (stored != null) {
+        stored.requireOwnVariables();
+      }
+    } catch (VmGoneException _) {
+      // Without a domain, the files of a namesake are not among its places.
     }
   }
 

@@ -171,6 +171,7 @@ public final class VmRevert {
     new KnownDamage(context)
         .requireIntact(disks, state.files().stream().map(VmFile::file).toList());
     VmFileRestore.requireReplaceable(destinations, state);
+    fileRestore.requireOwnVariables(vm, destinations, state);
     return VmFileRestore.unplaced(destinations, state);
   }
 

@@ -4,6 +4,7 @@ package io.varve.engine.internal.vm.core;
 import io.varve.engine.internal.access.machine.ServedFiles;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmFirmware;
+import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.pool.Context;
@@ -182,8 +183,8 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
               disk.poolDir().row().id(), disk.disk().id(), snapshots.get(i), device(known, disk)));
     }
     String program = known == null ? null : known.program();
-    return new StateRecord(id, vm, name, when, asked, null, program, members, List.of())
-        .withVmId(connector.catalog().id(vm).orElse(null));
+    return new VmMembership(context)
+        .identify(new StateRecord(id, vm, name, when, asked, null, program, members, List.of()));
   }
 
   private VmStateWriter begin(

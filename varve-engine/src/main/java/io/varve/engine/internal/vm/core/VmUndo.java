@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.core;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -23,6 +24,7 @@ import io.varve.engine.internal.vm.core.VmSnapshots.Coverage;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.view.Undo;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmRollbacks.Spec;
@@ -54,7 +56,7 @@ final class VmUndo {
     if (plan.refusal() != null) {
       return Undo.NONE;
     }
-    String unchanged = machine.runs() ? null : unchangedSince(machine, plan, target);
+    String unchanged = machine.runs() ? null : unchangedSince(machine, plan, target, spec);
     if (unchanged != null) {
       return unchanged.equals(target) ? Undo.NONE : Undo.unchangedSince(unchanged);
     }
@@ -130,8 +132,8 @@ final class VmUndo {
 
   /// The snapshot that has everything that the revert replaces, and no other state of any disk;
   /// null if there is none.
-  private @Nullable String unchangedSince(Machine machine, RevertPlan plan, String target)
-      throws IOException {
+  private @Nullable String unchangedSince(
+      Machine machine, RevertPlan plan, String target, Spec spec) throws IOException {
     List<ResolvedDisk> reverted = plan.machine().found();
     String name = undoSnapshots.unchangedSince(reverted.getFirst(), target);
     if (name == null) {
@@ -151,8 +153,21 @@ final class VmUndo {
     }
     return coverage.disks().containsAll(reverted)
             && !isEdited(machine.name(), coverage.state(), plan)
+            && hasPresentDefinition(machine, coverage, spec)
         ? name
         : null;
+  }
+
+  /// False if a revert to this snapshot would give the VM other hardware or disks, or be refused.
+  private boolean hasPresentDefinition(Machine machine, Coverage coverage, Spec spec)
+      throws IOException {
+    try {
+      DefinitionRevert.Planned back = rollbacks.cold().definitions().plan(machine, coverage, spec);
+      return back == null || !back.preview().differs();
+    } catch (RefusedException | DamagedException | VmException _) {
+      // The state is kept instead, which loses nothing.
+      return false;
+    }
   }
 
   /// True if the firmware state, or a definition that the revert replaces, differs from the saved

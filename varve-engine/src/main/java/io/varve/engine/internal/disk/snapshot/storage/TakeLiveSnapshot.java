@@ -5,8 +5,8 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.machine.GuestSwitch;
 import io.varve.engine.internal.access.machine.LiveDisk;
-import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.access.open.NewImage;
 import io.varve.engine.internal.store.journal.Journal;
@@ -373,11 +373,10 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
             null,
             session.vm().program(),
             members,
-            List.of(),
-            whole ? new VmCatalog(context).id(session.name()).orElse(null) : null);
+            List.of());
     return VmStateWriter.begin(
         StateFolder.of(context, disks.getFirst().found().poolDir()),
-        record,
+        whole ? new VmMembership(context).identify(record) : record,
         session.vm(),
         whole,
         disks.getFirst().open().file());
