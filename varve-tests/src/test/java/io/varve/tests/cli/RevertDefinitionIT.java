@@ -134,6 +134,22 @@ class RevertDefinitionIT {
   }
 
   @Test
+  void theKeptStateHasADiskThatTheRevertDetaches() throws IOException {
+    define(VirtInstall.BIOS, "");
+    ok("vm snapshot web@one");
+    attach(bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@two");
+    write("data", 2);
+
+    ok("vm revert web@one --keep-as mine --yes");
+    ok("vm revert web@two --discard --yes");
+    assertThat(ok("vm revert web@mine --yes")).doesNotContain("not reverted");
+    assertThat(read("data")).isEqualTo(2);
+    ok("vm clone web@mine copy");
+    assertThat(read("copy-data")).isEqualTo(2);
+  }
+
+  @Test
   void aListGetsSwappedAndReplacedDisksBack() throws IOException {
     define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
     bed.define("db", "<devices>" + bed.diskXml("db", "vda") + "</devices>");

@@ -22,7 +22,6 @@ import io.varve.engine.internal.disk.integrity.OutsideChanges;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
-import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -32,9 +31,7 @@ import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.core.RevertPlan.Step;
 import io.varve.engine.internal.vm.core.VmSnapshots.Coverage;
-import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmCloneChange;
-import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.SnapshotDefinition.Trust;
@@ -53,7 +50,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -239,8 +235,8 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
           for (Step step : plan.steps()) {
             Steps.Work work =
                 switch (step) {
-                  case KEEP -> () -> keep(it, spec, snapshotter);
-                  case POWER_OFF -> () -> powerOff(plan.machine(), done);
+                  case KEEP -> () -> keep(it, machine, plan, spec, snapshotter);
+                  case POWER_OFF -> () -> powerOff(vm, plan.touched(spec), done);
                   case REVERT ->
                       () -> {
                         String problem = offline.run(keeps ? null : spec.keepAs());
@@ -280,29 +276,26 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   }
 
   /// The guest is paused first, so that the snapshot has every write.
-  private void keep(Reverting it, Spec spec, VmSnapshotter snapshotter) throws IOException {
+  private void keep(
+      Reverting it, Machine machine, RevertPlan plan, Spec spec, VmSnapshotter snapshotter)
+      throws IOException {
     if (it.pauses) {
       try (VmSession guest = connector.hypervisor(it.vm)) {
         guest.vm().pause();
       }
     }
-    snapshotter.take(
-        it.vm,
-        Objects.requireNonNull(it.keep),
-        VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE),
-        Set.of(),
-        PendingRemark.replaced(spec.keepUntil()));
+    VmUndo.keep(snapshotter, machine, plan, spec);
   }
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.
-  void powerOff(Machine machine, List<Step> done) throws IOException {
-    try (VmSession guest = connector.hypervisor(machine.name())) {
+  void powerOff(String vm, List<ResolvedDisk> open, List<Step> done) throws IOException {
+    try (VmSession guest = connector.hypervisor(vm)) {
       guest.vm().powerOff();
     }
     done.add(Step.POWER_OFF);
     for (int i = 0; i < MAX_POLLS; i++) {
       EngineCall.expireReads();
-      if (machine.found().stream().allMatch(disk -> connector.writers().serverOf(disk) == null)) {
+      if (open.stream().allMatch(disk -> connector.writers().serverOf(disk) == null)) {
         return;
       }
       Pause.REAL.pause(POLL);

@@ -29,6 +29,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// Takes the compute snapshots of VMs, and reverts to them. Called under the locks of all their
 /// families.
@@ -124,14 +125,23 @@ public record ComputeVmSnapshots(
 
   /// Reverts a VM to a snapshot that all its disks have. A running guest resumes from the
   /// snapshot's memory, or is restarted on request. Returns warnings.
+  ///
+  /// @param others further disks of the state that is kept; empty if the guest runs
   List<String> revert(
-      String vm, List<ResolvedDisk> disks, String name, Spec spec, boolean runs, Consistency atRest)
+      String vm,
+      List<ResolvedDisk> disks,
+      List<ResolvedDisk> others,
+      String name,
+      Spec spec,
+      boolean runs,
+      Consistency atRest)
       throws IOException {
     SavedInside saved = SavedInside.of(context, disks, name);
     List<String> warnings = new ArrayList<>();
     SavedVmState state = snapshots.state(disks, name).orElse(null);
+    List<ResolvedDisk> kept = Stream.concat(disks.stream(), others.stream()).toList();
     if (spec.keepAs() != null) {
-      for (ResolvedDisk disk : disks) {
+      for (ResolvedDisk disk : kept) {
         new FreeNames(context).require(disk, spec.keepAs());
       }
     }
@@ -144,7 +154,7 @@ public record ComputeVmSnapshots(
       }
       if (spec.keepAs() != null) {
         warnings.addAll(
-            takeOffline(vm, disks, spec.keepAs(), atRest, PendingRemark.replaced(spec.keepUntil()))
+            takeOffline(vm, kept, spec.keepAs(), atRest, PendingRemark.replaced(spec.keepUntil()))
                 .troubles());
       }
       new Definitions(context, connector).renewGenerationIds(disks);

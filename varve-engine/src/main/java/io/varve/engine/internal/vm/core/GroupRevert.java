@@ -8,7 +8,6 @@ import io.varve.engine.internal.access.job.JobCollector;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.journal.Steps;
-import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
@@ -20,8 +19,6 @@ import io.varve.engine.internal.vm.core.GroupRevertJournal.Member;
 import io.varve.engine.internal.vm.core.GroupRevertJournal.Pending;
 import io.varve.engine.internal.vm.core.RevertPlan.Step;
 import io.varve.engine.model.Consistency;
-import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Undo;
@@ -340,18 +337,13 @@ final class GroupRevert {
     String vm = it.machine.name();
     String keepAs = it.spec.keepAs();
     if (keepAs != null && it.plan.steps().contains(Step.KEEP)) {
-      vms.snapshotter()
-          .take(
-              vm,
-              keepAs,
-              VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE),
-              Set.of(),
-              PendingRemark.replaced(spec.keepUntil()));
+      VmUndo.keep(vms.snapshotter(), it.machine, it.plan, it.spec);
+      VmUndo.omissions(it.plan, it.spec).forEach(context.config().progress()::warning);
       keepAs = null;
     }
     if (it.powersOff()) {
       context.step(GroupRevertJournal.NAME, "power-off");
-      rollbacks.cold().powerOff(it.plan.machine(), new ArrayList<>());
+      rollbacks.cold().powerOff(vm, it.plan.touched(it.spec), new ArrayList<>());
     }
     return rollbacks.run(
         vm,

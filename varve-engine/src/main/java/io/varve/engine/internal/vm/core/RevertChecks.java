@@ -63,7 +63,7 @@ record RevertChecks(
     List<ResolvedDisk> disks = plan.machine().found();
     List<Step> steps = plan.steps();
     boolean defines = steps.contains(Step.DEFINE);
-    for (ResolvedDisk disk : steps.contains(Step.KEEP) ? machine.found() : disks) {
+    for (ResolvedDisk disk : plan.touched(spec)) {
       requireChangeable(disk, spec.keepAs());
     }
     new MigrationGuard(context, connector).requireNotMigrating(disks);
@@ -76,8 +76,8 @@ record RevertChecks(
       kinds.requireNoCompute(
           machine, disks, "a revert to the storage snapshot @%s would lose".formatted(snapshot));
     }
+    plan.touched(spec).forEach(disk -> requireNoOtherUser(machine, disk));
     for (ResolvedDisk disk : disks) {
-      requireNoOtherUser(machine, disk);
       if (!compute) {
         Standing.require(context, disk.poolDir(), layer(disk, snapshot));
         new OutsideChanges(context, disk.poolDir()).requireNone(layer(disk, snapshot).id());
@@ -93,7 +93,7 @@ record RevertChecks(
       requireSwitchable(machine.name(), disks, snapshot);
     }
     if (steps.contains(Step.KEEP)) {
-      new NextStartGuard(context, connector).requireForSnapshot(machine.found(), false);
+      new NextStartGuard(context, connector).requireForSnapshot(plan.touched(spec), false);
     }
     boolean powersOff =
         steps.contains(Step.POWER_OFF) || (steps.contains(Step.SWITCH) && machine.defined());

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /// | any | resume, or the definition is replaced | `KEEP`, `POWER_OFF`, `REVERT`, `DEFINE`, `RESUME` or `START`, as needed |
 /// | off | other | `REVERT` |
 /// | running, to a compute snapshot | no restart | `LOAD` |
-/// | running and defined; with firmware state, served with a generation ID, or keeping a compute snapshot | restart | `POWER_OFF`, `REVERT`, `START` |
+/// | running and defined; with firmware state, served with a generation ID, or keeping a compute snapshot or further disks | restart | `POWER_OFF`, `REVERT`, `START` |
 /// | running on files | restart | `SWITCH` |
 /// | running on served disks that all have the snapshot | restart | `SERVER_RESET` |
 /// | running, any other | restart | `KEEP` if requested, `POWER_OFF`, `REVERT`, `START` |
@@ -36,7 +36,8 @@ record RevertPlan(
     Machine machine,
     List<Step> steps,
     @Nullable VarveException refusal,
-    DefinitionRevert.@Nullable Planned definition) {
+    DefinitionRevert.@Nullable Planned definition,
+    KeptDisks kept) {
   enum Step {
     /// Pauses the guest, and takes a snapshot of the current state.
     KEEP,
@@ -76,7 +77,8 @@ record RevertPlan(
       boolean hasFirmware,
       boolean hasGenerationId,
       boolean isCompute,
-      DefinitionRevert.@Nullable Planned definition) {
+      DefinitionRevert.@Nullable Planned definition,
+      KeptDisks kept) {
     boolean differs() {
       return definition != null && definition.preview().differs();
     }
@@ -113,15 +115,24 @@ record RevertPlan(
           defines || (request.resume() && !loads)
               ? restore(machine, target, request, defines)
               : revert(covered, target, request);
-      return new RevertPlan(covered, steps, null, target.definition);
+      return new RevertPlan(covered, steps, null, target.definition, target.kept);
     } catch (RefusedException | NotFoundException e) {
-      return new RevertPlan(covered, List.of(), e, null);
+      return new RevertPlan(covered, List.of(), e, null, KeptDisks.NONE);
     }
   }
 
   /// What [Step#DEFINE] stores; null if the plan lacks that step.
   @Nullable VmReversion next() {
     return definition != null && steps.contains(Step.DEFINE) ? definition.reversion() : null;
+  }
+
+  /// The disks that the revert changes or takes a snapshot of.
+  List<ResolvedDisk> touched(Spec spec) {
+    List<ResolvedDisk> all = new ArrayList<>(machine.found());
+    if (spec.keepAs() != null) {
+      all.addAll(kept.disks());
+    }
+    return all;
   }
 
   /// Throws the refusal, if there is one.
@@ -166,11 +177,11 @@ record RevertPlan(
             : vm.writtenBy(MachineDisk.Writer.SERVER, target.disks).isEmpty();
     if (oneWriter || target.isCompute) {
       // Only a new QEMU reads the firmware state and the generation ID. libvirt would save the
-      // memory with a compute snapshot of the running VM.
+      // memory with a compute snapshot of the running VM. A switch keeps only the disks it reverts.
       boolean needsPowerOff =
           target.hasFirmware
               || (target.hasGenerationId && vm.isServed())
-              || (target.isCompute && request.keepAs() != null);
+              || (request.keepAs() != null && (target.isCompute || !target.kept.disks().isEmpty()));
       if (needsPowerOff && vm.defined()) {
         // As in a switch, the revert itself keeps the old state.
         return List.of(Step.POWER_OFF, Step.REVERT, Step.START);

@@ -42,6 +42,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -91,12 +92,14 @@ public final class VmRevert {
 
   /// Reverts the disks, under the locks of their families.
   ///
+  /// @param others further disks of the state that is kept; empty if the guest runs
   /// @param runs the guest is restarted
   /// @param atRest the consistency of the state that is kept if the VM is off
   /// @return warnings about what was not reverted or saved
   List<String> revert(
       String vm,
       List<ResolvedDisk> disks,
+      List<ResolvedDisk> others,
       String snapshot,
       Spec spec,
       boolean runs,
@@ -136,14 +139,21 @@ public final class VmRevert {
       if (state != null) {
         warnings.addAll(VmFileRestore.unplaced(destinations, state));
       }
+      // A revert to its own active layer is a snapshot, which is atomic with the other reverts.
+      List<ResolvedDisk> all = new ArrayList<>(disks);
+      for (ResolvedDisk disk : others) {
+        names.require(disk, Objects.requireNonNull(keepAs));
+        all.add(disk);
+        targets.add(Layers.active(context, disk.disk()));
+      }
       ReturnFiles files =
           new ReturnFiles(
               state == null ? Map.of() : VmFileRestore.changed(destinations, state),
               keepAs == null
                   ? null
                   : (id, journalArgs) ->
-                      stateCapture.beforeRevert(id, vm, disks, journalArgs, destinations, atRest));
-      revert.revertAll(disks, targets, keepAs, remark, files);
+                      stateCapture.beforeRevert(id, vm, all, journalArgs, destinations, atRest));
+      revert.revertAll(all, targets, keepAs, remark, files);
     }
 
     for (ResolvedDisk disk : disks) {

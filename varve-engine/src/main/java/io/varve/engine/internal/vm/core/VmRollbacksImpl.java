@@ -4,7 +4,6 @@ package io.varve.engine.internal.vm.core;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.Machine;
-import io.varve.engine.internal.access.machine.MachineDisk;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
@@ -155,11 +154,11 @@ public record VmRollbacksImpl(
         plan.requireAllowed();
       }
       List<VmCloneChange> changes = List.of();
-      List<String> warnings = List.of();
+      List<String> warnings = new ArrayList<>(VmUndo.omissions(plan, spec));
       if (plan.refusal() == null) {
         // The revert first recovers that operation, so the present files say nothing about it.
         if (EngineCall.unfinished(vm) == null) {
-          warnings = checks().require(machine, plan, snapshot, spec);
+          warnings.addAll(checks().require(machine, plan, snapshot, spec));
         }
         changes = cold.check(plan, snapshot, spec);
       }
@@ -221,18 +220,21 @@ public record VmRollbacksImpl(
     if (isCompute && machine.runs() && !spec.restart()) {
       memory = SavedInside.of(context, reverted, snapshot).memoryBytes() > 0;
     }
+    List<ResolvedDisk> others =
+        machine.found().stream().filter(disk -> !reverted.contains(disk)).toList();
     RevertPlan.Target target =
         new RevertPlan.Target(
             snapshot,
             reverted,
-            machine.found().stream().filter(disk -> !reverted.contains(disk)).toList(),
+            others,
             detached,
             memory,
             hasDefinition,
             (state != null && !state.files().isEmpty()) || (spec.restart() && hasFirmware(machine)),
             hasGenerationId(machine),
             isCompute,
-            next);
+            next,
+            undo().keptDisks(machine, others, next, isCompute, spec));
     return RevertPlan.of(DefinitionRevert.including(machine, returning), target, spec);
   }
 
@@ -285,14 +287,16 @@ public record VmRollbacksImpl(
 
   /// @param atRest the consistency of the disks if the VM is off
   Outcome run(String vm, String snapshot, Spec request, Consistency atRest) {
-    return run(vm, snapshot, request, atRest, List.of());
+    return run(vm, snapshot, request, atRest, null);
   }
 
-  /// @param also the disks to revert even if the VM does not have them
+  /// @param outer the plan whose [Step#REVERT] this is, or null. Its disks count even if the VM
+  ///   does not have them
   private Outcome run(
-      String vm, String snapshot, Spec request, Consistency atRest, List<UUID> also) {
+      String vm, String snapshot, Spec request, Consistency atRest, @Nullable RevertPlan outer) {
     return Problems.guard(() -> {
-      Machine machine = DefinitionRevert.including(disks.of(vm), CloneVm.find(context, also));
+      List<ResolvedDisk> also = outer == null ? List.of() : outer.touched(request);
+      Machine machine = DefinitionRevert.including(disks.of(vm), CloneVm.find(context, ids(also)));
       Undo undo = undo().plan(machine, snapshot, request);
       Spec spec = request.keeping(undo.keepAs());
       RevertPlan plan = checked(machine, snapshot, spec);
@@ -300,7 +304,8 @@ public record VmRollbacksImpl(
       if (plan.definition() != null && plan.next() == null) {
         changes.addAll(plan.definition().preview().changes());
       }
-      List<UUID> reverted = plan.machine().disks().stream().map(MachineDisk::id).toList();
+      List<ResolvedDisk> kept =
+          spec.keepAs() == null ? List.of() : (outer == null ? plan : outer).kept().disks();
       Consistency stopped = machine.runs() ? Consistency.CRASH : atRest;
       ColdRevert.OfflineRevert offline =
           keepAs ->
@@ -311,14 +316,17 @@ public record VmRollbacksImpl(
                           .keeping(keepAs)
                           .withDefinition(true, false),
                       stopped,
-                      reverted)
+                      plan)
                   .vm()
                   .problem();
 
       List<String> warnings =
           plan.steps().size() > 1
               ? cold.run(machine, plan, snapshot, spec, snapshotter, offline, changes::addAll)
-              : runSingleStep(machine, plan, snapshot, spec, atRest);
+              : runSingleStep(machine, plan, kept, snapshot, spec, atRest);
+      if (outer == null) {
+        VmUndo.omissions(plan, spec).forEach(context.config().progress()::warning);
+      }
       undo().warnIfLost(vm, undo);
       Step step = plan.steps().getFirst();
       VmView view =
@@ -338,9 +346,20 @@ public record VmRollbacksImpl(
     });
   }
 
+  private static List<UUID> ids(List<ResolvedDisk> disks) {
+    return disks.stream().map(disk -> disk.disk().id()).toList();
+  }
+
   /// Each of these steps is atomic, and has its own recovery. Returns warnings.
+  ///
+  /// @param kept see [KeptDisks]
   private List<String> runSingleStep(
-      Machine machine, RevertPlan plan, String snapshot, Spec spec, Consistency atRest)
+      Machine machine,
+      RevertPlan plan,
+      List<ResolvedDisk> kept,
+      String snapshot,
+      Spec spec,
+      Consistency atRest)
       throws IOException {
     String vm = machine.name();
     if (plan.steps().contains(Step.SERVER_RESET)) {
@@ -350,13 +369,19 @@ public record VmRollbacksImpl(
         }
       }
     }
+    List<DiskAddress> locked = new ArrayList<>(plan.machine().addresses());
+    kept.forEach(disk -> locked.add(DiskAddress.parse(disk.address())));
     return operations.onDisks(
-        plan.machine().addresses(),
+        locked,
         found -> {
           operations.requireNoStoppedGuest(found);
           disks.requireUnchanged(machine);
+          List<ResolvedDisk> others =
+              found.stream().filter(disk -> ids(kept).contains(disk.disk().id())).toList();
+          List<ResolvedDisk> reverted =
+              found.stream().filter(disk -> !others.contains(disk)).toList();
           return revertLocked(
-              vm, found, snapshot, spec, !plan.steps().contains(Step.REVERT), atRest);
+              vm, reverted, others, snapshot, spec, !plan.steps().contains(Step.REVERT), atRest);
         });
   }
 
@@ -367,20 +392,21 @@ public record VmRollbacksImpl(
         found -> {
           // The guest may have changed its files before it was paused.
           storage.requireSameFiles(vm, found, snapshot);
-          return revertLocked(vm, found, snapshot, spec, false, Consistency.CRASH);
+          return revertLocked(vm, found, List.of(), snapshot, spec, false, Consistency.CRASH);
         });
   }
 
   private List<String> revertLocked(
       String vm,
       List<ResolvedDisk> found,
+      List<ResolvedDisk> kept,
       String snapshot,
       Spec spec,
       boolean runs,
       Consistency atRest)
       throws IOException {
     return new SnapshotKinds(context).of(vm, found, snapshot) == SnapshotKind.COMPUTE
-        ? compute.revert(vm, found, snapshot, spec, runs, atRest)
-        : storage.revert(vm, found, snapshot, spec, runs, atRest);
+        ? compute.revert(vm, found, kept, snapshot, spec, runs, atRest)
+        : storage.revert(vm, found, kept, snapshot, spec, runs, atRest);
   }
 }

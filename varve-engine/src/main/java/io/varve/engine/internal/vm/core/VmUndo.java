@@ -2,10 +2,12 @@
 package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.DamagedException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
+import io.varve.engine.internal.access.drift.LayerHeaders;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmFirmware;
@@ -30,7 +32,11 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmRollbacks.Spec;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Decides how a revert of a VM can be undone. It adds the VM's definition, firmware state and
@@ -79,15 +85,15 @@ final class VmUndo {
       return Undo.NONE;
     }
     boolean compute = new SnapshotKinds(context).isCompute(plan.machine().found(), target);
-    boolean whole = plan.steps().contains(Step.KEEP);
-    String obstacle = undoSnapshots.obstacle((whole ? machine : plan.machine()).found(), compute);
+    String obstacle = undoSnapshots.obstacle(plan.machine().found(), compute);
     if (obstacle != null) {
       return Undo.impossible(obstacle);
     }
     try {
-      if (whole) {
+      if (plan.steps().contains(Step.KEEP)) {
         VmSnapshotSpec forced = VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE);
-        rollbacks.snapshotter().check(machine, machine.found(), name, forced, PendingRemark.NONE);
+        List<ResolvedDisk> disks = plan.touched(spec.keeping(name));
+        rollbacks.snapshotter().check(machine, disks, name, forced, PendingRemark.NONE);
       } else if (compute
           && (plan.steps().contains(Step.LOAD) || plan.steps().contains(Step.SWITCH))) {
         requireLiveComputeSnapshot(plan, name);
@@ -105,6 +111,85 @@ final class VmUndo {
       }
       return Undo.impossible(e.reason());
     }
+  }
+
+  /// @param others the VM's disks that are not reverted
+  /// @param next the definition that it gets, or null
+  /// @param compute the state would be kept as a compute snapshot
+  KeptDisks keptDisks(
+      Machine machine,
+      List<ResolvedDisk> others,
+      DefinitionRevert.@Nullable Planned next,
+      boolean compute,
+      Spec spec)
+      throws IOException {
+    boolean named = spec.keepAs() != null && spec.keepUntil() == null;
+    List<ResolvedDisk> disks = new ArrayList<>();
+    List<String> omissions = new ArrayList<>();
+    for (ResolvedDisk disk : others) {
+      if (DefinitionRevert.isLeftOut(machine, disk) || !(named || isDetachedBy(next, disk))) {
+        continue;
+      }
+      String obstacle = obstacle(machine, disk, compute);
+      if (obstacle == null) {
+        disks.add(disk);
+      } else {
+        omissions.add("%s, whose data is unchanged: %s".formatted(disk.address(), obstacle));
+      }
+    }
+    return new KeptDisks(disks, omissions);
+  }
+
+  private boolean isDetachedBy(DefinitionRevert.@Nullable Planned next, ResolvedDisk disk) {
+    if (next == null || !next.preview().differs()) {
+      return false;
+    }
+    Path file = disk.poolDir().file(Layers.active(context, disk.disk()));
+    return !next.reversion().snapshot().disks().containsValue(file);
+  }
+
+  /// Why a disk that is not reverted cannot be part of the kept state; null if it can.
+  private @Nullable String obstacle(Machine machine, ResolvedDisk disk, boolean compute)
+      throws IOException {
+    if (machine.runs() && !machine.defined()) {
+      return "the VM is running, and is not defined in libvirt";
+    }
+    SnapshotKinds kinds = new SnapshotKinds(context);
+    List<ResolvedDisk> one = List.of(disk);
+    if (kinds.areCompute(one) != compute) {
+      return "its pool has another kind of snapshots";
+    }
+    String obstacle = undoSnapshots.obstacle(one, compute);
+    if (obstacle == null
+        && !compute
+        && LayerHeaders.hasSnapshots(disk.poolDir().file(Layers.active(context, disk.disk())))) {
+      return "it has compute snapshots";
+    }
+    return obstacle;
+  }
+
+  /// A warning for each disk that the kept state lacks.
+  static List<String> omissions(RevertPlan plan, Spec spec) {
+    String name = spec.keepAs();
+    return name == null
+        ? List.of()
+        : plan.kept().omissions().stream()
+            .map(each -> "%s@%s leaves out %s.".formatted(plan.machine().name(), name, each))
+            .toList();
+  }
+
+  /// Takes the snapshot of [Step#KEEP].
+  static void keep(VmSnapshotter snapshotter, Machine machine, RevertPlan plan, Spec spec) {
+    List<UUID> kept = plan.touched(spec).stream().map(disk -> disk.disk().id()).toList();
+    snapshotter.take(
+        machine.name(),
+        Objects.requireNonNull(spec.keepAs()),
+        VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE),
+        machine.found().stream()
+            .filter(disk -> !kept.contains(disk.disk().id()))
+            .map(disk -> DiskAddress.parse(disk.address()))
+            .collect(Collectors.toSet()),
+        PendingRemark.replaced(spec.keepUntil()));
   }
 
   /// See [io.varve.engine.vm.VmRollbacks#undoObstacle].
@@ -144,6 +229,9 @@ final class VmUndo {
       coverage = rollbacks.snapshots().coverage(machine.name(), machine.found(), name);
     } catch (NotFoundException _) {
       // It is a snapshot of that disk alone.
+      return null;
+    }
+    if (!coverage.disks().containsAll(plan.kept().disks())) {
       return null;
     }
     for (ResolvedDisk disk : coverage.disks()) {

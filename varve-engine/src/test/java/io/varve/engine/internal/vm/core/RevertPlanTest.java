@@ -46,6 +46,7 @@ class RevertPlanTest {
           off external       | restart                 | NONE [REVERT]
           running            | restart                 | RESTART [SWITCH]
           added              | restart                 | RESTART [SWITCH]
+          added              | restart keep            | RESTART [POWER_OFF, REVERT, START]
           served             | restart                 | RESTART [SERVER_RESET]
           uefi               | restart keep            | RESTART [POWER_OFF, REVERT, START]
           uefi served        | restart                 | RESTART [POWER_OFF, REVERT, START]
@@ -141,7 +142,8 @@ class RevertPlanTest {
             facts.contains("uefi"),
             facts.contains("genid"),
             facts.contains("external"),
-            definition(facts, options)),
+            definition(facts, options),
+            partial ? new KeptDisks(List.of(b), List.of()) : KeptDisks.NONE),
         new Spec(
             options.contains("keep") ? "kept" : null,
             options.contains("resume"),

@@ -155,7 +155,8 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
 
   /// Reverts several disks atomically. The caller holds the locks of all their families.
   ///
-  /// @param targets the layer of each disk's snapshot, in the order of the disks
+  /// @param targets the layer of each disk's snapshot, in the order of the disks. With `keepAs`, a
+  ///   disk's target may be its active layer: it gets that snapshot, and keeps its content
   /// @param files the VM's auxiliary files, which are reverted with the disks
   public void revertAll(
       List<ResolvedDisk> disks,
