@@ -144,9 +144,7 @@ final class VmReverts {
             ? VmRevertEffect.RESTART
             : VmRevertEffect.valueOf(plan.effect().name());
     String obstacle = plan.undo().obstacle();
-    boolean discards =
-        obstacle != null
-            || (request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince));
+    boolean discards = obstacle != null || (request.keepAs() == null && hasChanges(plan));
     boolean confirm =
         effect != VmRevertEffect.REFUSED
             && (VmResults.isActive(before)
@@ -171,6 +169,15 @@ final class VmReverts {
         refusal == null ? null : Problems.of(refusal),
         null,
         List.of());
+  }
+
+  /// Includes the disks that the revert attaches again.
+  private boolean hasChanges(VmRollbacks.Preview plan) {
+    Stream<DiskView> returning =
+        plan.disks().stream()
+            .filter(address -> disks.stream().noneMatch(own -> own.address().equals(address)))
+            .map(address -> varve.disks().show(DiskAddress.parseDisk(address)));
+    return Stream.concat(disks.stream(), returning).anyMatch(DiskView::changedSince);
   }
 
   RevertedVm run() {

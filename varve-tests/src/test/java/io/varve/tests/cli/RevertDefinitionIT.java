@@ -150,6 +150,21 @@ class RevertDefinitionIT {
   }
 
   @Test
+  void theChangesOfADiskThatReturnsAreAnnouncedAndKept() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@good");
+    bed.virsh("detach-disk web vdb --config");
+    assertThat(ok("vm revert web@good --discard --dry-run")).doesNotContain("is lost");
+    write("data", 2);
+
+    assertThat(ok("vm revert web@good --discard --dry-run")).contains("is lost");
+    assertThat(ok("vm revert web@good --dry-run")).contains("kept for 24 hours");
+    String undo = ok("vm revert web@good --yes").replaceFirst("(?s).*(vm revert web@\\S+).*", "$1");
+    ok(undo + " --yes");
+    assertThat(read("data")).isEqualTo(2);
+  }
+
+  @Test
   void aListGetsSwappedAndReplacedDisksBack() throws IOException {
     define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
     bed.define("db", "<devices>" + bed.diskXml("db", "vda") + "</devices>");
