@@ -144,6 +144,23 @@ class KeptDisksTest {
   }
 
   @Test
+  void onlyADetachedDiskThatDoesNotReturnIsReported() throws IOException {
+    try (TestMachine machine = machine(root, true)) {
+      List<String> warnings = new ArrayList<>();
+      Varve varve = machine.bed.warningTo(warnings);
+      machine.vm.definedFiles().remove("vdc");
+      revert(varve, "three", DISCARD);
+      machine.vm.definedFiles().remove("vdc");
+      Internals.of(varve).groups().revert("three", Map.of("shop", "three"), DISCARD);
+      assertThat(warnings).isEmpty();
+
+      machine.vm.definedFiles().remove("vdc");
+      revert(varve, "two", DISCARD);
+      assertThat(warnings).singleElement().asString().contains("no longer has the disk p/c");
+    }
+  }
+
+  @Test
   void aDiskThatCannotJoinTheSnapshotIsNamed() throws IOException {
     try (TestMachine machine = machine(root, true)) {
       Path folder = Files.createDirectory(root.resolve("x"));

@@ -159,8 +159,9 @@ class RevertDefinitionIT {
 
     assertThat(ok("vm revert web@good --discard --dry-run")).contains("is lost");
     assertThat(ok("vm revert web@good --dry-run")).contains("kept for 24 hours");
-    String undo = ok("vm revert web@good --yes").replaceFirst("(?s).*(vm revert web@\\S+).*", "$1");
-    ok(undo + " --yes");
+    Cli.Result reverted = bed.cli.ok("vm", "revert", "web@good", "--yes");
+    assertThat(reverted.err()).doesNotContain("no longer has");
+    ok(reverted.out().replaceFirst("(?s).*(vm revert web@\\S+).*", "$1") + " --yes");
     assertThat(read("data")).isEqualTo(2);
   }
 

@@ -170,6 +170,16 @@ public final class VmDisks {
   ///
   /// @throws RefusedException if it has no disk in a pool
   public Machine of(String vm) throws IOException {
+    return of(vm, _ -> List.of());
+  }
+
+  /// Finds the disks that an operation attaches to a VM again.
+  public interface Returning {
+    List<UUID> to(Machine machine) throws IOException;
+  }
+
+  /// Like [#of(String)], without a warning for a detached disk that is about to return.
+  public Machine of(String vm, Returning returning) throws IOException {
     connector.catalog().requireListed(vm);
     settle(vm);
     return EngineCall.withCachedRows(() -> {
@@ -182,7 +192,7 @@ public final class VmDisks {
       connector.catalog().publisher().joinByDisks(vm, addresses(machine));
       requireNoDrift(machine);
       requireNoHiddenDisk(machine);
-      warnOfDetachedDisks(machine);
+      warnOfDetachedDisks(machine, returning);
       recordAddress(machine);
       connector.catalog().recordDisks(vm, addresses(machine));
       machine = machine.withId(connector.catalog().require(vm).vmId());
@@ -193,8 +203,11 @@ public final class VmDisks {
     });
   }
 
-  private void warnOfDetachedDisks(Machine machine) throws IOException {
+  private void warnOfDetachedDisks(Machine machine, Returning returning) throws IOException {
     for (ResolvedDisk disk : recordDetachedDisks(machine)) {
+      if (returning.to(machine).contains(disk.disk().id())) {
+        continue;
+      }
       context
           .config()
           .progress()

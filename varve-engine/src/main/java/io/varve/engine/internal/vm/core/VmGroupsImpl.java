@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.attach.OwnerRows;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.RegisteredVm;
+import io.varve.engine.internal.access.machine.VmDisks;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
@@ -74,7 +75,7 @@ public final class VmGroupsImpl implements VmGroups {
     }
     return Problems.guard(() ->
         EngineCall.withCachedRows(() -> {
-          List<Machine> machines = machines(names);
+          List<Machine> machines = machines(names, _ -> List.of());
           vms.rollbacks().groups().requireNotMixed(names);
           for (Machine machine : machines) {
             requireSnapshot(machine, spec, remarks.apply(machine.name()).isUnattended());
@@ -142,7 +143,8 @@ public final class VmGroupsImpl implements VmGroups {
   }
 
   /// Resolves the VMs, and refuses those that this host cannot pause with the others.
-  private List<Machine> machines(List<String> names) throws IOException {
+  private List<Machine> machines(List<String> names, VmDisks.Returning returning)
+      throws IOException {
     if (names.isEmpty() || names.size() > MAX_MEMBERS || Set.copyOf(names).size() < names.size()) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
@@ -162,7 +164,7 @@ public final class VmGroupsImpl implements VmGroups {
                 : "its disks are left in place, and only mirrored in a pool",
             "Leave it out, or move its disks into the pool: see varve vm adopt --help");
       }
-      Machine machine = vms.disks().of(name);
+      Machine machine = vms.disks().of(name, returning);
       if (machine.runs() && !vms.connector().catalog().require(name).hasHypervisor()) {
         throw refusal(
             name,
@@ -265,9 +267,12 @@ public final class VmGroupsImpl implements VmGroups {
   @Override
   public List<Reverted> revert(
       String snapshot, Map<String, String> targets, VmRollbacks.Spec spec) {
+    VmDisks.Returning returning =
+        vm ->
+            vms.rollbacks().returning(Objects.requireNonNull(targets.get(vm.name())), spec).to(vm);
     return Problems.guard(() ->
         new GroupRevert(vms, snapshot, targets, spec)
-            .run(() -> machines(List.copyOf(targets.keySet()))));
+            .run(() -> machines(List.copyOf(targets.keySet()), returning)));
   }
 
   @Override

@@ -296,7 +296,10 @@ public record VmRollbacksImpl(
       String vm, String snapshot, Spec request, Consistency atRest, @Nullable RevertPlan outer) {
     return Problems.guard(() -> {
       List<ResolvedDisk> also = outer == null ? List.of() : outer.touched(request);
-      Machine machine = DefinitionRevert.including(disks.of(vm), CloneVm.find(context, ids(also)));
+      Machine present =
+          disks.of(
+              vm, outer == null ? returning(snapshot, request) : _ -> ids(outer.machine().found()));
+      Machine machine = DefinitionRevert.including(present, CloneVm.find(context, ids(also)));
       Undo undo = undo().plan(machine, snapshot, request);
       Spec spec = request.keeping(undo.keepAs());
       RevertPlan plan = checked(machine, snapshot, spec);
@@ -344,6 +347,18 @@ public record VmRollbacksImpl(
       }
       return new Outcome(view, booted ? Effect.RESTART : plan.effect(), changes, undo);
     });
+  }
+
+  /// The disks that the snapshot's definition gives a VM.
+  VmDisks.Returning returning(String snapshot, Spec spec) {
+    return machine ->
+        spec.keepDefinition() || !machine.defined()
+            ? List.of()
+            : snapshots.find(machine.name(), machine.found(), snapshot).stream()
+                .flatMap(found -> found.members().stream())
+                .filter(member -> !member.device().isEmpty())
+                .map(member -> member.disk().disk().id())
+                .toList();
   }
 
   private static List<UUID> ids(List<ResolvedDisk> disks) {
