@@ -63,6 +63,20 @@ class VmSnapshotCommandsTest {
   }
 
   @Test
+  void theFixForAHeldSnapshotReleasesAllDisks() {
+    for (String held : List.of("main/data@one", "web@one")) {
+      ok("snapshot hold " + held);
+      for (String option : List.of("--dry-run", "--yes")) {
+        assertThat(varve.refused(1, "vm", "delete", "web@one", option).err())
+            .contains("varve snapshot release web@one");
+      }
+      ok("snapshot release web@one");
+    }
+
+    ok("vm delete web@one --yes");
+  }
+
+  @Test
   void aPoolSelectsOneDisk() {
     ok("snapshot hold main/data@one");
     varve.refused(1, "snapshot", "delete", "web@one", "--yes");

@@ -57,10 +57,17 @@ public final class Holds {
 
   /// Refuses if a user or a replica holds one of them.
   public static void requireFree(Context context, ResolvedDisk disk, List<SnapshotRow> rows) {
+    requireFree(context, disk, rows, disk.address());
+  }
+
+  /// @param owner the disk or the VM whose snapshot the fix releases
+  public static void requireFree(
+      Context context, ResolvedDisk disk, List<SnapshotRow> rows, String owner) {
     for (SnapshotRow row : rows) {
       HoldRow hold = find(context, disk.poolDir(), row).orElse(null);
       if (hold != null) {
         String snapshot = disk.address() + "@" + row.name();
+        String release = "varve snapshot release " + ShellWord.of(owner + "@" + row.name());
         List<String> forget =
             hold.holder().startsWith(REPLICA)
                 ? Problems.guard(() -> forgetCommands(context, disk.poolDir(), rows))
@@ -69,15 +76,13 @@ public final class Holds {
           throw held(
               snapshot,
               hold,
-              "Resume or abort that restore on its host. If"
-                  + " it no longer exists: varve snapshot release "
-                  + snapshot);
+              "Resume or abort that restore on its host. If" + " it no longer exists: " + release);
         }
         throw held(
             snapshot,
             redact(context, hold),
             forget.isEmpty()
-                ? "Release it first: varve snapshot release " + snapshot
+                ? "Release it first: " + release
                 : "Stop sending the disk first (what was sent stays): "
                     + String.join("; ", forget));
       }

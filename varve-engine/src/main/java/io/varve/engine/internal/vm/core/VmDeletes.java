@@ -8,6 +8,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.LiveDisk;
 import io.varve.engine.internal.access.machine.Machine;
@@ -20,6 +21,7 @@ import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.disk.core.DisksImpl;
+import io.varve.engine.internal.disk.snapshot.Holds;
 import io.varve.engine.internal.disk.snapshot.SnapshotDeletes;
 import io.varve.engine.internal.disk.snapshot.SnapshotTrash;
 import io.varve.engine.internal.disk.snapshot.compute.DeleteInside;
@@ -35,6 +37,7 @@ import io.varve.engine.internal.vm.core.VmSnapshot.Member;
 import io.varve.engine.internal.vm.mirror.MirrorRelease;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.view.NameWithId;
 import io.varve.engine.view.VmTrash;
@@ -77,9 +80,19 @@ public record VmDeletes(
   Map<DiskAddress, DeletePreview> previewState(String vm, String snapshot) throws IOException {
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
     for (Member member : states.require(vm, disks.look(vm).found(), snapshot).members()) {
+      requireNotHeld(vm, member);
       previews.put(member.address().diskOnly(), snapshotDeletes.preview(List.of(member.address())));
     }
     return previews;
+  }
+
+  /// Unlike the check of each disk, it names the VM's snapshot in the fix.
+  private void requireNotHeld(String vm, Member member) {
+    List<SnapshotRow> rows =
+        context.read(tx -> tx.snapshots(member.disk().disk().id())).stream()
+            .filter(row -> row.id().equals(member.id()) && row.kind() == SnapshotKind.STORAGE)
+            .toList();
+    Holds.requireFree(context, member.disk(), rows, vm);
   }
 
   /// Deletes the members of a snapshot that still exist, also on disks that have left the VM.
@@ -105,6 +118,7 @@ public record VmDeletes(
                   throw NameWithId.replaced(
                       ProblemCode.SNAPSHOT_NOT_FOUND, "snapshot '%s@%s'".formatted(vm, snapshot));
                 }
+                requireNotHeld(vm, member);
                 snapshotDeletes.requireDeletable(member.disk(), List.of(member.address()), grace);
                 if (member.isOn(machine.found())) {
                   attached.put(member.address().diskOnly(), member.disk());
