@@ -19,8 +19,10 @@ public record RevertedVm(
     @Doc("True if the guest is not running and can be resumed from the snapshot's memory.")
         boolean resumable,
     @Doc("True if the VM has a disk on external storage.") boolean externalStorage,
-    @Doc("The new active layer of each disk, by address. Empty for a compute snapshot.")
+    @Doc("The new active layer of each disk, by address. Empty for a compute" + " snapshot.")
         Map<String, String> activeFiles,
+    @Doc("The disks of `activeFiles` whose active layer has not changed.")
+        List<String> unchangedDisks,
     @Doc("The previous state of each disk, if it is kept until it expires.")
         List<DeletedSnapshot> recoverable,
     @Doc("A revert to this snapshot undoes this one; null if there is none.")

@@ -6,6 +6,7 @@ import io.varve.api.disk.Disk;
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.disk.ShowChain;
 import io.varve.api.pool.PoolKind;
+import io.varve.api.vm.RevertedVm;
 import io.varve.engine.DiskAddress;
 import java.util.List;
 
@@ -23,6 +24,13 @@ final class NewFile {
 
   static List<String> lines(Disk disk) {
     return lines(disk.address(), disk.poolKind(), disk.file());
+  }
+
+  static List<String> lines(RevertedVm reverted) {
+    return reverted.activeFiles().entrySet().stream()
+        .filter(each -> !reverted.unchangedDisks().contains(each.getKey()))
+        .flatMap(each -> lines(each.getKey(), PoolKind.VIRTUAL, each.getValue()).stream())
+        .toList();
   }
 
   /// For a disk that is not in the command's result.

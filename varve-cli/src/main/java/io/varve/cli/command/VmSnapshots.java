@@ -2,7 +2,6 @@
 package io.varve.cli.command;
 
 import io.varve.api.ApiException;
-import io.varve.api.pool.PoolKind;
 import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.DefinitionChange;
@@ -568,9 +567,7 @@ final class VmSnapshots {
       if (vm.problem() != null) {
         lines.add("  warning: " + vm.problem());
       }
-      reverted
-          .activeFiles()
-          .forEach((disk, file) -> lines.addAll(NewFile.lines(disk, PoolKind.VIRTUAL, file)));
+      lines.addAll(NewFile.lines(reverted));
       if (vm.snapshots().stream().anyMatch(each -> each.name().equals(keeping.keepAs))) {
         lines.add("  the previous state is kept as @" + keeping.keepAs);
       }

@@ -127,6 +127,7 @@ final class OriginalRevert {
         false,
         Map.of(),
         List.of(),
+        List.of(),
         null,
         time.micros(),
         restored.changes(),

@@ -205,6 +205,10 @@ final class VmReverts {
         hasMemory(after) && after.status() != VmStatus.RUNNING && after.status() != VmStatus.PAUSED,
         reverted.stream().anyMatch(disk -> disk.poolKind() != PoolKind.VIRTUAL),
         files,
+        disks.stream()
+            .filter(old -> old.file().toString().equals(files.get(old.address())))
+            .map(DiskView::address)
+            .toList(),
         recoverable,
         outcome.undo().snapshot(),
         micros,

@@ -115,7 +115,7 @@ class RevertDefinitionIT {
 
     assertThat(ok("vm revert web@good --restart --dry-run"))
         .contains("disks: p/web, p/data", "memory: 32 MiB instead of 64 MiB", "interface 52:54")
-        .contains("disk vdb: added", "disk vdb: detached", "disk vdc: detached");
+        .contains("disk vdb: attached again", "disk vdb: detached", "disk vdc: detached");
     ok("vm revert web@good --restart --keep-as broken --yes");
     assertThat(bed.settings("web")).isEqualTo(good);
     assertThat(bed.virsh("domblklist", "web")).contains(bed.file("data").toString());
@@ -163,6 +163,22 @@ class RevertDefinitionIT {
     assertThat(reverted.err()).doesNotContain("no longer has");
     ok(reverted.out().replaceFirst("(?s).*(vm revert web@\\S+).*", "$1") + " --yes");
     assertThat(read("data")).isEqualTo(2);
+  }
+
+  @Test
+  void onlyANewFileIsReported() throws IOException {
+    define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@system --exclude vdb");
+    write("web", 2);
+
+    assertThat(ok("vm revert web@system --yes"))
+        .contains("the file of p/web is now")
+        .doesNotContain("the file of p/data");
+
+    bed.start("web");
+    assertThat(ok("vm revert web@system --restart --keep-as all --yes"))
+        .contains("the file of p/data is now " + bed.file("data"));
+    ok("snapshot show p/data@all");
   }
 
   @Test

@@ -46,7 +46,8 @@ record DefinitionDiff(boolean showsValues) {
     }
     for (Element part : added) {
       Optional<Element> before = take(old, part, (one, other) -> key(one).equals(key(other)));
-      changes.add(changed(label(part), before.map(it -> describe(it, part)).orElse("added")));
+      changes.add(
+          changed(label(part), before.map(it -> describe(it, part)).orElse(addition(part))));
     }
     old.forEach(part -> changes.add(new VmCloneChange(Kind.DROPPED, label(part), removal(part))));
     return changes;
@@ -125,8 +126,7 @@ record DefinitionDiff(boolean showsValues) {
 
   /// A disk is identified by its data, wherever it is attached.
   private static Object key(Element part) {
-    DefinedDisk disk = new DefinedDisk(part);
-    return part.getTagName().equals("disk") && !disk.isRemovable()
+    return isFixedDisk(part)
         ? Xml.children(part, "source").stream().map(each -> values(each, Set.of())).toList()
         : label(part);
   }
@@ -213,9 +213,17 @@ record DefinitionDiff(boolean showsValues) {
     return shown(next) + " instead of " + shown(old);
   }
 
+  private static String addition(Element part) {
+    return isFixedDisk(part) ? "attached again" : "added";
+  }
+
+  private static boolean isFixedDisk(Element part) {
+    return part.getTagName().equals("disk") && !new DefinedDisk(part).isRemovable();
+  }
+
   private static String removal(Element part) {
     DefinedDisk disk = new DefinedDisk(part);
-    return part.getTagName().equals("disk") && !disk.isRemovable()
+    return isFixedDisk(part)
         ? "detached, and kept"
             + disk.file().map(file -> " in " + AllowList.printable(file.toString())).orElse("")
         : "not in the snapshot";
