@@ -33,7 +33,16 @@ public interface OwnJobs {
   /// @param id of the job, of the layer, or of the snapshot
   /// @param startable a job that has not been tried, and has no time window
   /// @param due a job, or a time that has passed. A postponed merge is never due
-  record Deferred(Kind kind, UUID id, String pool, boolean startable, boolean due) {
+  /// @param whole the id of the VM's snapshot that a disk's is part of; otherwise `id`
+  record Deferred(Kind kind, UUID id, String pool, boolean startable, boolean due, UUID whole) {
+    public Deferred(Kind kind, UUID id, String pool, boolean startable, boolean due) {
+      this(kind, id, pool, startable, due, id);
+    }
+
+    public Deferred partOf(UUID snapshot) {
+      return new Deferred(kind, id, pool, startable, due, snapshot);
+    }
+
     public enum Kind {
       JOB,
       POSTPONED_MERGE,

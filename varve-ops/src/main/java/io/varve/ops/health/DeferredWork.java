@@ -20,10 +20,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -233,12 +235,13 @@ public final class DeferredWork {
 
   /// Such as `2 jobs, 1 postponed merge`.
   static String describe(List<Deferred> work) {
-    Map<Kind, Long> counts = new EnumMap<>(Kind.class);
-    work.forEach(each -> counts.merge(each.kind(), 1L, Long::sum));
-    return counts.entrySet().stream()
+    Map<Kind, Set<UUID>> items = new EnumMap<>(Kind.class);
+    work.forEach(
+        each -> items.computeIfAbsent(each.kind(), _ -> new HashSet<>()).add(each.whole()));
+    return items.entrySet().stream()
         .map(each ->
             Count.of(
-                each.getValue(),
+                each.getValue().size(),
                 switch (each.getKey()) {
                   case JOB -> "job";
                   case POSTPONED_MERGE -> "postponed merge";

@@ -77,6 +77,12 @@ class VmSnapshotCommandsTest {
   }
 
   @Test
+  void anExpiringSnapshotOfTwoDisksCountsOnce() {
+    assertThat(varve.ok("snapshot", "set", "web@one", "--expires", "7d").err())
+        .contains("1 expiring snapshot");
+  }
+
+  @Test
   void aPoolSelectsOneDisk() {
     ok("snapshot hold main/data@one");
     varve.refused(1, "snapshot", "delete", "web@one", "--yes");

@@ -11,14 +11,18 @@ import io.varve.engine.internal.disk.merge.PostponedMerges;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.state.SavedVmState;
+import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.model.JobState;
 import io.varve.engine.view.OwnJobs.Deferred;
 import io.varve.engine.view.OwnJobs.Deferred.Kind;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 
@@ -26,17 +30,28 @@ import java.util.UUID;
 record DeferredWorkScan(Context context, JobRunner runner) {
   List<Deferred> all() throws IOException {
     List<Deferred> all = new ArrayList<>();
+    Map<UUID, UUID> wholes = new HashMap<>();
     for (PoolRow pool : context.read(CatalogTx::pools)) {
       PoolDirectory poolDir = new PoolDirectory(pool);
       try {
         context.rows().requireResponding(poolDir);
         poolDir.requirePresent();
-        all.addAll(of(poolDir));
+        List<Deferred> own = of(poolDir);
+        all.addAll(own);
+        if (own.stream().anyMatch(DeferredWorkScan::isSnapshot)) {
+          for (SavedVmState state : new VmStates(context).in(poolDir)) {
+            state.record().disks().forEach(it -> wholes.put(it.snapshot(), state.record().id()));
+          }
+        }
       } catch (IOException | VarveException _) {
         // Nothing can run in an unavailable pool, and the checks report it.
       }
     }
-    return all;
+    return all.stream().map(it -> it.partOf(wholes.getOrDefault(it.id(), it.id()))).toList();
+  }
+
+  private static boolean isSnapshot(Deferred work) {
+    return work.kind() == Kind.EXPIRY || work.kind() == Kind.UNDELETE_PERIOD;
   }
 
   private List<Deferred> of(PoolDirectory poolDir) throws IOException {

@@ -60,6 +60,11 @@ public record VmStates(Context context) {
     return states;
   }
 
+  /// The complete states that one pool stores. Unreadable ones are left to [#all] to report.
+  public List<SavedVmState> in(PoolDirectory poolDir) throws IOException {
+    return StateListing.read(StateFolder.of(context, poolDir).root()).complete();
+  }
+
   /// Sorts states like the snapshots of their disks.
   public List<SavedVmState> oldestFirst(Collection<SavedVmState> states) {
     Map<UUID, UUID> bySnapshot = new HashMap<>();
