@@ -15,6 +15,12 @@ public final class VmGoneException extends VmException {
     super(reason, cure, cause);
   }
 
+  /// Returns a copy for a caller that needs the VM's domain.
+  public VmGoneException undefined(String name) {
+    return new VmGoneException(
+        String.valueOf(getMessage()), "Define its domain again: varve vm define " + name, this);
+  }
+
   /// Returns a copy whose fix refers to the VM by its registered name.
   public VmGoneException known(String name) {
     return new VmGoneException(

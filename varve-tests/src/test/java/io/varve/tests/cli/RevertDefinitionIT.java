@@ -182,6 +182,17 @@ class RevertDefinitionIT {
   }
 
   @Test
+  void aStartWithoutADomainNamesItsFix() throws IOException {
+    define(VirtInstall.BIOS, "");
+    ok("vm snapshot web@good");
+    bed.virsh("undefine", "web");
+
+    assertThat(bed.cli.refused(1, "vm", "start", "web").err()).contains("varve vm define web");
+    ok("vm define web");
+    ok("vm start web");
+  }
+
+  @Test
   void aListGetsSwappedAndReplacedDisksBack() throws IOException {
     define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
     bed.define("db", "<devices>" + bed.diskXml("db", "vda") + "</devices>");

@@ -122,6 +122,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       disks.requireFinished(vm);
       VmState state = state(vm);
       if (state == VmState.OFF) {
+        requireDomain(vm);
         VmConnector.factory(connector.catalog().require(vm).guestAddress()).start();
         connector.view().invalidate(vm);
       } else if (state != VmState.RUNNING) {
@@ -253,6 +254,14 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
     } catch (VmGoneException _) {
       // A transient domain disappears when it stops.
       return VmState.OFF;
+    }
+  }
+
+  private void requireDomain(String vm) throws IOException {
+    try {
+      connector.hypervisor(vm).close();
+    } catch (VmGoneException e) {
+      throw e.undefined(vm);
     }
   }
 
