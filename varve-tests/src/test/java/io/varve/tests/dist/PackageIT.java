@@ -187,7 +187,7 @@ class PackageIT {
         echo -n first | varve disk write %2$s/shop 0
         varve snapshot create %2$s/shop@clean
         echo -n other | varve disk write %2$s/shop 0
-        varve snapshot revert %2$s/shop@clean --yes
+        varve snapshot revert %2$s/shop@clean --yes --discard
         varve disk read %2$s/shop 0 5
         """
             .formatted(varve, pool, folder);
