@@ -255,7 +255,7 @@ class MirrorModelIT {
       case KILL_VARVE ->
           bed.killPull(
               "web",
-              List.of("instant", "replica", "verify", "snapshot").get(random.nextInt(4)),
+              List.of("instant", "copy", "verify", "snapshot").get(random.nextInt(4)),
               false);
       case KILL_LIBVIRT -> interrupt(random, daemon::restart);
       case KILL_QEMU -> {
