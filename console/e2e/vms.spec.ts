@@ -74,7 +74,7 @@ test("registers a VM, and then adopts, renames and releases another", async ({ p
   await page.getByLabel("Directory").fill(directory);
   await plan(page, `becomes ${directory}`);
   await submit(page);
-  expect(await libvirt.virsh("domblklist", "wiki")).toContain(directory);
+  expect(await libvirt.virsh("domblklist", "docs")).toContain(directory);
 });
 
 test("protects a running domain with one dialog", async ({ page }) => {
