@@ -188,7 +188,10 @@ final class StaleWriterScenarios {
     add(all, "adopt a copy of a VM", p -> p.adoptVm(true));
     add(all, "take an image in", StaleWriterScenarios::takeIn);
     add(all, "release a VM", StaleWriterScenarios::releaseVm);
-    add(all, "live revert", p -> p.vm().then(v -> v.vms().revert("vm", "s", restart)));
+    add(
+        all,
+        "live revert",
+        p -> p.snapshottedVm().then(v -> v.vms().revert("vm", "whole", restart)));
     add(all, "group snapshot", p -> p.group().then(v -> snapshotGroup(v, "new")));
     add(all, "group revert", StaleWriterScenarios::revertGroup);
     add(all, "revert with a definition", StaleWriterScenarios::revertDefinition);
@@ -199,13 +202,14 @@ final class StaleWriterScenarios {
     add(
         all,
         "revert of a stopped VM",
-        p -> p.vm().off().then(v -> v.vms().revert("vm", "s", VmRevertSpec.DISCARD)));
+        p ->
+            p.snapshottedVm().off().then(v -> v.vms().revert("vm", "whole", VmRevertSpec.DISCARD)));
     add(
         all,
         "restart after a live revert",
         p -> {
-          p.vm().varve.clones().fast(at("a@s"), "c");
-          p.crash("drop", v -> v.vms().revert("vm", "s", restart));
+          p.snapshottedVm().varve.clones().fast(at("a@whole"), "c");
+          p.crash("drop", v -> v.vms().revert("vm", "whole", restart));
           p.vm.stand();
           take(p.varve, "c", "s");
           return v -> v.disks().finish(at("a"));
@@ -501,6 +505,11 @@ final class StaleWriterScenarios {
   private StaleWriterScenarios vm() throws IOException {
     take(chain().disk("b").varve, "b", "s");
     return start(file("a"), file("b"));
+  }
+
+  private StaleWriterScenarios snapshottedVm() throws IOException {
+    vm().varve.vms().snapshot("vm", "whole", VmSnapshotSpec.PLAIN);
+    return this;
   }
 
   private StaleWriterScenarios vmInside() throws IOException {
