@@ -143,7 +143,9 @@ class QuickStartTest {
         varve.data().read(DiskAddress.disk("cloud", name), 0, 6, read);
         assertThat(read.toString(UTF_8)).as(name).isEqualTo("system");
       }
-      assertThat(varve.snapshots().list(DiskAddress.disk("cloud", "web-1"))).isEmpty();
+      assertThat(varve.snapshots().list(DiskAddress.disk("cloud", "web-1")))
+          .singleElement()
+          .satisfies(kept -> assertThat(kept.name()).startsWith("before-revert-"));
     }
   }
 

@@ -156,7 +156,8 @@ class AttachVmIT {
       Map<String, ?> live = Map.of("vm", "web", "live", true);
       assertThat(bed.served.post(SHOP + "/attach", live, 200)).containsEntry("live", true);
       awaitDisk("vdb");
-      assertThat(bed.run("vm", "snapshot", "web@s")).contains("web@s: atomic snapshot of 1 disk");
+      assertThat(bed.run("vm", "snapshot", "web@s", "--exclude", "vda"))
+          .contains("web@s: atomic snapshot of 1 disk");
 
       // Its disks are asked of the server now, and its guest is reached all the same.
       assertThat(bed.served.post(SHOP + "/detach", live, 200)).containsEntry("live", true);

@@ -384,7 +384,7 @@ class LongHistoryTest {
         assertThat(shop.domain.read()).isEqualTo(shop.state);
       }
     }
-    assertThat(local()).as("all disks, but no firmware state").contains("good");
+    assertThat(local()).as("disks without their record").doesNotContain("good");
     assertReverts("good", good);
   }
 
