@@ -354,7 +354,10 @@ class QmpMatrixIT {
               + " -device vhost-user-blk-pci,chardev=c,id=bypass";
       try (BareQemu _ = start(arguments)) {
         addVm();
-        Cli.Result result = varve.run("vm", "snapshot", "web@one");
+        String exclusions = "--exclude remote --exclude nothing --exclude bypass";
+        assertThat(varve.refused(1, "vm", "snapshot", "web@one").err()).contains(exclusions);
+
+        Cli.Result result = varve.ok(("vm snapshot web@one " + exclusions).split(" "));
         assertThat(result.out() + result.err()).contains("remote", "nothing", "bypass");
       }
     }

@@ -45,7 +45,8 @@ final class GuestDevices {
     List<NonFileDisk> disks = new ArrayList<>();
     for (Entry device : of(monitor)) {
       if (STORAGE.matcher(device.type).matches() && VhostDisk.of(monitor, device).isEmpty()) {
-        disks.add(new NonFileDisk(device.name(), device.type + " device", true, false));
+        boolean drive = device.type.startsWith("vhost-user-blk");
+        disks.add(new NonFileDisk(device.name(), device.type + " device", true, drive));
       }
     }
     return disks;
