@@ -57,6 +57,7 @@ import org.jspecify.annotations.Nullable;
 final class DomainAdoptions {
   /// @param domain `NAME` or `URI#NAME`
   /// @param image the file of its first disk
+  /// @param image the first image outside the pools, if there is one
   /// @param exclude the devices that are not adopted
   /// @param outside the devices that stay outside the pools, without the stored exclusions
   private record Step(
@@ -198,10 +199,11 @@ final class DomainAdoptions {
             .map(VmBackup.Source::device)
             .filter(device -> stored.contains(device) || once.contains(device))
             .toList();
-    Path image = firstImage(sources, exclude);
+    List<Path> images = images(sources, exclude);
+    Path outside = images.stream().filter(this::isOutsidePools).findFirst().orElse(null);
     AdoptionPool pool = own;
     if (pool == null) {
-      if (image == null) {
+      if (images.isEmpty()) {
         throw new RefusedException(
             ProblemCode.IMPORT_REFUSED,
             "domain '%s' has no writable image file, so `adopt` cannot choose a file system"
@@ -210,7 +212,8 @@ final class DomainAdoptions {
                     + " they are: varve vm protect %<s --leave-disks --pool POOL --keep 7d")
                 .formatted(ShellWord.of(domain)));
       }
-      pool = AdoptionPool.choose(image, steps.stream().map(Step::pool).toList(), context);
+      pool =
+          AdoptionPool.choose(images.getFirst(), steps.stream().map(Step::pool).toList(), context);
     }
     VmAdoptSpec spec = new VmAdoptSpec(address, null, pool.name(), exclude, false, true);
     Path directory = pool.newDirectory();
@@ -236,7 +239,7 @@ final class DomainAdoptions {
     steps.add(
         new Step(
             domain,
-            image,
+            outside,
             pool,
             exclude,
             preview.excluded().stream().filter(disk -> !stored.contains(disk.device())).toList(),
@@ -245,19 +248,19 @@ final class DomainAdoptions {
                 pool.name(),
                 creates ? String.valueOf(directory) : null,
                 report,
-                undo(vm, image, report))));
+                undo(vm, outside, report))));
     return vm;
   }
 
-  /// Releases the VM to where its images were, unless that is inside a pool. An image that stays
-  /// there may have the name of a released file, and may back other domains.
-  private String undo(String vm, @Nullable Path image, RelocationReport report) {
-    String release = "varve vm release " + vm + " --to ";
-    if (image == null
-        || context.internals().poolsWithoutSpace().stream()
-            .anyMatch(pool -> image.startsWith(pool.path()))) {
-      return release + "DIR";
+  /// Releases the VM to the directory of an adopted image. An image that stays there may have the
+  /// name of a released file, and may back other domains.
+  ///
+  /// @param image null for the default directory
+  private static String undo(String vm, @Nullable Path image, RelocationReport report) {
+    if (image == null) {
+      return "varve vm release " + vm;
     }
+    String release = "varve vm release " + vm + " --to ";
     for (RelocatedDisk disk : report.disks()) {
       Path file = image.resolveSibling(DiskAddress.parseDisk(disk.to()).disk() + ".qcow2");
       boolean moves =
@@ -270,19 +273,25 @@ final class DomainAdoptions {
     return release + ShellWord.of(Objects.requireNonNull(image.getParent()));
   }
 
-  private static @Nullable Path firstImage(List<VmBackup.Source> sources, List<String> exclude)
+  private boolean isOutsidePools(Path image) {
+    return context.internals().poolsWithoutSpace().stream()
+        .noneMatch(pool -> image.startsWith(pool.path()));
+  }
+
+  private static List<Path> images(List<VmBackup.Source> sources, List<String> exclude)
       throws IOException {
+    List<Path> images = new ArrayList<>();
     for (VmBackup.Source source : sources) {
       if (source.kind() == VmBackup.Kind.DISK
           && !exclude.contains(source.device())
           && source.description().startsWith("/")) {
         Path file = Path.of(source.description()).toRealPath();
         if (Files.isRegularFile(file)) {
-          return file;
+          images.add(file);
         }
       }
     }
-    return null;
+    return images;
   }
 
   private static boolean moves(DomainAdoption adoption) {

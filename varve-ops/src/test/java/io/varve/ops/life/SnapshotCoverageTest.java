@@ -66,13 +66,17 @@ class SnapshotCoverageTest {
   }
 
   @Test
-  void aNewDiskMustBeAdopted() {
+  void aNewDiskMustBeAdopted() throws IOException {
     int before = taken().size();
     assertThat(code(() -> snapshot(Map.of()))).isEqualTo("disk-uncovered");
     assertThat(code(() -> snapshot(Map.of("force", true)))).isEqualTo("disk-uncovered");
     assertThat(taken()).hasSize(before);
+    Path directory = added.toRealPath().getParent();
 
-    assertThat(snapshot(Map.of("adopt", true)).snapshots()).hasSize(2);
+    TakenVmSnapshot both = snapshot(Map.of("adopt", true));
+
+    assertThat(both.snapshots()).hasSize(2);
+    assertThat(both.adoption().undo()).isEqualTo("varve vm release web --to " + directory);
   }
 
   @Test
