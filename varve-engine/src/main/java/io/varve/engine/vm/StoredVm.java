@@ -38,10 +38,10 @@ public interface StoredVm {
     throw new VmException("Varve cannot rename this kind of VM", "Rename it yourself.");
   }
 
-  /// Checks that no other VM uses the file of this VM's UEFI variables.
+  /// Checks that no other VM uses the files of this VM's UEFI variables or TPM state.
   ///
   /// @throws VmException if one does, with the fix
-  default void requireOwnVariables() throws VmException {}
+  default void requireOwnState(FirmwareStore.Kind kind) throws VmException {}
 
   /// The definition with its passwords, in the form of [NewVm#definition].
   default String definition() throws VmException {

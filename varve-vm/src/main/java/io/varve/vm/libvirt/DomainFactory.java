@@ -485,7 +485,8 @@ final class DomainFactory implements VmFactory {
           "Shut it down first: " + address.virsh("shutdown"));
     }
     if (existing.isEmpty()) {
-      SharedState.requireOwnVariables(connection, builder.definition().root(), folders);
+      SharedState.requireOwn(
+          FirmwareStore.Kind.UEFI, connection, builder.definition().root(), folders);
     }
     requirePlaces(builder, folders, existing.isPresent());
     return builder;

@@ -258,7 +258,8 @@ final class DomainRevert {
       known.requireNoMoreAccess(built.definition(), KEEP);
     }
     if (!DefinedFiles.hasVariables(present.root())) {
-      SharedState.requireOwnVariables(
+      SharedState.requireOwn(
+          FirmwareStore.Kind.UEFI,
           domain.connection(),
           built.definition().root(),
           StateFolders.of(domain.uri(), domain.connection()));

@@ -420,9 +420,9 @@ final class LibvirtVm implements RunningVm {
     }
 
     @Override
-    public void requireOwnVariables() throws VmException {
+    public void requireOwnState(FirmwareStore.Kind kind) throws VmException {
       answer(() -> {
-        stored.requireOwnVariables();
+        stored.requireOwnState(kind);
         return true;
       });
     }

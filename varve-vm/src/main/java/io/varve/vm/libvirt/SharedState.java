@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -32,21 +33,40 @@ record SharedState(boolean nvram, boolean tpm) {
     return shared;
   }
 
-  /// Refuses a new definition that would use the UEFI variables of an existing domain. A renamed
-  /// domain keeps the file of its former name.
-  static void requireOwnVariables(LibvirtConnection connection, Element own, StateFolders folders)
+  /// Refuses a definition that has this state in common with another domain. A renamed domain keeps
+  /// the UEFI variables of its former name.
+  static void requireOwn(
+      FirmwareStore.Kind kind, LibvirtConnection connection, Element own, StateFolders folders)
       throws LibvirtException, VmException {
-    for (Path file : nvram(own, folders)) {
-      for (Element other : all(connection)) {
-        if (between(own, other, folders).nvram) {
-          throw new VmException(
-              "domain '%s' uses %s for its UEFI variables"
-                  .formatted(Xml.child(other, "name").orElseThrow().getTextContent(), file),
-              "Shut that domain down, rename the file, and correct its <%s> with virsh edit."
-                  .formatted(DefinedFiles.varstore(other).isPresent() ? "varstore" : "nvram"));
-        }
+    if (!places(kind, own, folders).isEmpty()) {
+      requireOwn(kind, own, all(connection), folders);
+    }
+  }
+
+  static void requireOwn(
+      FirmwareStore.Kind kind, Element own, List<Element> domains, StateFolders folders)
+      throws VmException {
+    for (Element other : domains) {
+      SharedState shared = between(own, other, folders);
+      boolean uefi = kind == FirmwareStore.Kind.UEFI;
+      if (uefi ? shared.nvram : shared.tpm) {
+        throw new VmException(
+            "domain '%s' uses %s for its %s"
+                .formatted(
+                    Xml.child(other, "name").orElseThrow().getTextContent(),
+                    places(kind, other, folders).iterator().next(),
+                    kind.label()),
+            uefi
+                ? "Shut that domain down, rename the file, and correct its <%s> with virsh edit."
+                    .formatted(DefinedFiles.varstore(other).isPresent() ? "varstore" : "nvram")
+                : "Shut that domain down, copy the state, and correct the <source> of its <tpm>"
+                    + " with virsh edit.");
       }
     }
+  }
+
+  private static Set<Path> places(FirmwareStore.Kind kind, Element domain, StateFolders folders) {
+    return kind == FirmwareStore.Kind.UEFI ? nvram(domain, folders) : tpm(domain);
   }
 
   private static List<Element> all(LibvirtConnection connection) throws LibvirtException {

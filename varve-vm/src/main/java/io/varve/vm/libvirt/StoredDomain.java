@@ -2,6 +2,7 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StoredVm;
@@ -66,9 +67,10 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
   }
 
   @Override
-  public void requireOwnVariables() throws VmException {
+  public void requireOwnState(FirmwareStore.Kind kind) throws VmException {
     try {
-      SharedState.requireOwnVariables(
+      SharedState.requireOwn(
+          kind,
           domain.connection(),
           new StoredDefinition(domain).read().root(),
           StateFolders.of(uri, domain.connection()));

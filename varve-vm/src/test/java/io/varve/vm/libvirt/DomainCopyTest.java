@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.params.provider.Arguments.arguments;
 
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
@@ -227,6 +228,17 @@ class DomainCopyTest {
             SharedState.between(
                 state("1", "/a", "/t"), state("1", "/a", "/t"), StateFolders.SYSTEM))
         .isEqualTo(new SharedState(false, false));
+  }
+
+  @Test
+  void aSharedTpmIsRefusedOnlyForWritesToIt() throws IOException {
+    Element own = state("1", "/a", "/t");
+    List<Element> domains = List.of(own, state("2", "/b", "/t"));
+
+    SharedState.requireOwn(FirmwareStore.Kind.UEFI, own, domains, StateFolders.SYSTEM);
+    assertThatThrownBy(
+            () -> SharedState.requireOwn(FirmwareStore.Kind.TPM, own, domains, StateFolders.SYSTEM))
+        .hasMessageEndingWith("uses /t for its TPM state");
   }
 
   private static Element state(String uuid, String nvram, String tpm) throws IOException {

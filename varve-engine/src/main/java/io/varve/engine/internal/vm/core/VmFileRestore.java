@@ -19,10 +19,13 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Compares a VM's UEFI variables and TPM state with those of a snapshot.
@@ -92,27 +95,31 @@ public final class VmFileRestore {
     }
   }
 
-  /// Refuses to overwrite UEFI variables that another VM uses too. A renamed domain keeps its file,
-  /// and libvirt gives the same one to a new domain of the former name.
-  void requireOwnVariables(String vm, List<VmFile> destinations, SavedVmState state)
+  /// Refuses to overwrite UEFI variables or a TPM state that another VM uses too. A renamed domain
+  /// keeps its variables, and libvirt gives the same file to a new domain of the former name.
+  void requireOwnState(String vm, List<VmFile> destinations, SavedVmState state)
       throws IOException {
-    boolean overwrites = false;
+    Set<Kind> overwritten = EnumSet.noneOf(Kind.class);
     for (VmFile saved : state.files()) {
       for (VmFile destination : destinations) {
-        overwrites |=
-            Kind.UEFI.includes(saved.name())
-                && destination.name().equals(saved.name())
-                && Files.isReadable(destination.file())
-                && !VariablesFile.isSame(destination.file(), saved.file());
+        if (destination.name().equals(saved.name())
+            && Files.isReadable(destination.file())
+            && !VariablesFile.isSame(destination.file(), saved.file())) {
+          Stream.of(Kind.values())
+              .filter(it -> it.includes(saved.name()))
+              .forEach(overwritten::add);
+        }
       }
     }
-    if (!overwrites) {
+    if (overwritten.isEmpty()) {
       return;
     }
     try (VmSession session = connector.hypervisor(vm)) {
       StoredVm stored = session.vm().stored();
       if (stored != null) {
-        stored.requireOwnVariables();
+        for (Kind kind : overwritten) {
+          stored.requireOwnState(kind);
+        }
       }
     } catch (VmGoneException _) {
       // Without a domain, the files of a namesake are not among its places.

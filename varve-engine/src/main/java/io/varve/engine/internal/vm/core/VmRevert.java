@@ -181,7 +181,7 @@ public final class VmRevert {
     new KnownDamage(context)
         .requireIntact(disks, state.files().stream().map(VmFile::file).toList());
     VmFileRestore.requireReplaceable(destinations, state);
-    fileRestore.requireOwnVariables(vm, destinations, state);
+    fileRestore.requireOwnState(vm, destinations, state);
     return VmFileRestore.unplaced(destinations, state);
   }
 
