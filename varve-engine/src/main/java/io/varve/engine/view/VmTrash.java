@@ -54,6 +54,8 @@ public interface VmTrash {
   List<Deleted> list();
 
   /// The deleted VM that [#recover] would select: the last one of that name, if no VM has it.
+  ///
+  /// @throws io.varve.engine.RefusedException if the delete of the VM of that name was interrupted
   Optional<Deleted> find(String name);
 
   /// Undeletes the disks of a VM and registers it, without defining its domain. An interrupted call

@@ -195,6 +195,27 @@ class DeletedVmTest {
   }
 
   @Test
+  void theRecoveryOfAHalfDeletedVmNamesItsFix() throws IOException {
+    int refusals = 0;
+    for (int step = 0; ; step++) {
+      String name = "vm" + step;
+      Guest guest = create(name);
+      snapshot(name, "one");
+      if (!host.diesAt(step, () -> delete(name))) {
+        break;
+      }
+      if (Internals.of(host.varve).vmDirectory().find(name).isPresent()
+          && !disks().contains(name)) {
+        assertThatThrownBy(() -> recover(name)).hasMessageContaining("was interrupted");
+        delete(name);
+        assertThat(recover(name)).as("killed at step %d", step).isEqualTo(guest.state);
+        refusals++;
+      }
+    }
+    assertThat(refusals).isPositive();
+  }
+
+  @Test
   void aKilledDeleteOrRecoveryCanBeRepeated() throws IOException {
     boolean killed = true;
     for (int step = 0; killed; step++) {

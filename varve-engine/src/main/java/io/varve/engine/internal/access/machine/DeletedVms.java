@@ -106,6 +106,25 @@ public final class DeletedVms {
     return all().stream().filter(each -> each.id.equals(id)).findFirst();
   }
 
+  /// The record of a delete that stopped after its first disk. A VM that was restored after its
+  /// delete has the same id, and other disks.
+  ///
+  /// @param disks the disks that the VM still has
+  public Optional<Entry> interrupted(RegisteredVm vm, List<ResolvedDisk> disks) throws IOException {
+    return find(vm.vmId())
+        .filter(entry -> {
+          List<RecordedDisk> all = entry.vm().recordedDisks();
+          List<@Nullable UUID> ids = all.stream().<@Nullable UUID>map(RecordedDisk::id).toList();
+          return !all.stream().allMatch(this::exists)
+              && disks.stream().allMatch(disk -> ids.contains(disk.disk().id()));
+        });
+  }
+
+  /// False if the disk is deleted.
+  public boolean exists(RecordedDisk disk) {
+    return context.read(tx -> Optional.ofNullable(disk.id()).flatMap(tx::disk)).isPresent();
+  }
+
   private static Entry decode(Args args) {
     VmConnection vm = VmConnection.decode(args.text("name"), args);
     List<RecordedDisk> disks = Objects.requireNonNullElse(vm.disks(), List.of());

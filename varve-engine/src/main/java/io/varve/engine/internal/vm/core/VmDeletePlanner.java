@@ -5,7 +5,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.access.machine.DeletedVms;
-import io.varve.engine.internal.access.machine.RecordedDisk;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmMembership;
@@ -41,7 +40,6 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
@@ -95,23 +93,11 @@ final class VmDeletePlanner {
     if (!vm.isMirrored()) {
       readDomain(deletes);
     }
-    this.interrupted = records.find(vm.vmId()).filter(this::isInterrupted).orElse(null);
+    this.interrupted = records.interrupted(vm, own).orElse(null);
     boolean wantsDefault = wantsDefaultGrace();
     this.obstacle = wantsDefault || !shortestPeriod(spec.grace()).isZero() ? obstacle() : null;
     this.expendable = wantsDefault && obstacle == null;
     this.saved = interrupted == null ? obstacle == null : interrupted.saved();
-  }
-
-  /// A VM that was restored after its delete has the same id, and other disks.
-  private boolean isInterrupted(DeletedVms.Entry entry) {
-    List<RecordedDisk> disks = entry.vm().recordedDisks();
-    List<@Nullable UUID> ids = disks.stream().<@Nullable UUID>map(RecordedDisk::id).toList();
-    return !disks.stream().allMatch(this::exists)
-        && own.stream().allMatch(disk -> ids.contains(disk.disk().id()));
-  }
-
-  private boolean exists(RecordedDisk disk) {
-    return context.read(tx -> Optional.ofNullable(disk.id()).flatMap(tx::disk)).isPresent();
   }
 
   private void readDomain(VmDeletes deletes) throws IOException {

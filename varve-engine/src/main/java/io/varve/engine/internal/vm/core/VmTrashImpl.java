@@ -82,15 +82,27 @@ public record VmTrashImpl(
   }
 
   private boolean exists(RecordedDisk disk) {
-    return context.read(tx -> Optional.ofNullable(disk.id()).flatMap(tx::disk)).isPresent();
+    return new DeletedVms(context).exists(disk);
   }
 
   @Override
   public Optional<Deleted> find(String name) {
-    return list().reversed().stream()
-        .filter(vm -> vm.name().equals(name))
-        .findFirst()
-        .filter(_ -> Problems.guard(() -> connector.catalog().findListed(name)).isEmpty());
+    return Problems.guard(() -> {
+      RegisteredVm present = connector.catalog().findListed(name).orElse(null);
+      if (present == null) {
+        return list().reversed().stream().filter(vm -> vm.name().equals(name)).findFirst();
+      }
+      if (new DeletedVms(context)
+          .interrupted(present, deletes.disks().recordedDisks(present))
+          .isPresent()) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "the delete of VM '%s' was interrupted".formatted(name),
+            "Complete it, and then recover the VM: varve vm delete %1$s --yes && varve vm define %1$s"
+                .formatted(name));
+      }
+      return Optional.empty();
+    });
   }
 
   @Override
