@@ -32,6 +32,16 @@ class RevertDefinitionIT {
   private static final String CARD =
       "<interface type='user'><model type='virtio'/><rom enabled='no'/></interface>";
 
+  /// Host devices that no machine has, each with the reason for a refusal.
+  private static final Map<String, String> ABSENT_DEVICES =
+      Map.of(
+          "<hostdev type='pci'><source><address domain='0xfffe' bus='0xfe' slot='0x1f'"
+              + " function='7'/></source></hostdev>",
+          "has no device fffe:fe:1f.7",
+          "<hostdev type='mdev' model='vfio-pci'><source><address"
+              + " uuid='c2177883-f1bb-47f0-914d-32a22e3a8804'/></source></hostdev>",
+          "has no device c2177883");
+
   private static LibvirtDaemon daemon;
   private LibvirtBed bed;
 
@@ -396,11 +406,38 @@ class RevertDefinitionIT {
     ok("vm revert web@good --restart --yes");
     requireRefused("vm revert web@usb --restart", "has no hostdev usb 0xfffe");
 
+    for (Map.Entry<String, String> device : ABSENT_DEVICES.entrySet()) {
+      attach(device.getKey());
+      requireRefused("vm revert web@good --restart --keep-definition", device.getValue());
+      ok("vm revert web@good --restart --yes");
+    }
+
     Files.delete(iso);
     requireRefused("vm revert web@good --restart", "--eject");
     bed.virsh("change-media web sdc --eject --config");
     assertThat(ok("vm revert web@good --restart --yes")).contains("install.iso is missing");
     assertThat(bed.virsh("domstate", "web")).doesNotContain("shut off");
+  }
+
+  @Test
+  void aGuestWithAMediumInAStoppedStoragePoolIsNotStopped() throws IOException {
+    Path iso = bed.image("tools.iso");
+    bed.virsh("pool-define-as media dir --target %s; pool-start media".formatted(iso.getParent()));
+    try {
+      define(
+          VirtInstall.BIOS,
+          "<disk type='volume' device='cdrom'><source pool='media' volume='tools.iso'/>"
+              + "<target dev='sdc' bus='scsi'/></disk>");
+      bed.start("web");
+      ok("vm snapshot web@good");
+      bed.virsh("pool-destroy media");
+
+      requireRefused("vm revert web@good --restart", "pool-start media");
+      bed.virsh("pool-start media");
+      ok("vm revert web@good --restart --yes");
+    } finally {
+      daemon.virsh("pool-destroy media; pool-undefine media");
+    }
   }
 
   @Test
