@@ -63,7 +63,7 @@ public interface DirectVms {
 
     /// Replaces [VmSnapshotSpec.Quiescing#AUTO] with the mode for this guest.
     ///
-    /// @param skipped is told why a guest that has an agent cannot be frozen
+    /// @param skipped receives the reason why a guest that has an agent cannot be frozen
     VmSnapshotSpec resolveQuiescing(VmSnapshotSpec spec, Consumer<String> skipped)
         throws IOException;
 

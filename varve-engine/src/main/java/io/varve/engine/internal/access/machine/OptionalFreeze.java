@@ -35,7 +35,7 @@ public final class OptionalFreeze {
 
   /// Replaces [Quiescing#AUTO] with the mode for this guest.
   ///
-  /// @param skipped is told why a guest that has an agent cannot be frozen
+  /// @param skipped receives the reason why a guest that has an agent cannot be frozen
   public static VmSnapshotSpec resolve(
       VmSnapshotSpec spec, GuestControl guest, Consumer<String> skipped) throws VmException {
     if (spec.quiescing() != Quiescing.AUTO) {

@@ -155,7 +155,7 @@ public record UndoSnapshots(Context context, VmConnector connector, SnapshotView
     return AutomaticNames.free(wanted, taken::contains);
   }
 
-  /// Tells the caller of a revert that has lost the replaced state.
+  /// Warns if the revert could not keep the replaced state.
   public void warnIfLost(String subject, Undo undo) {
     if (undo.obstacle() != null) {
       context

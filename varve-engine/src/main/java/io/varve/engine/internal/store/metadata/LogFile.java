@@ -192,7 +192,7 @@ final class LogFile implements Closeable {
     }
   }
 
-  /// True if the file system of this path has no room for another reserve.
+  /// True if the file system of this path lacks the free space for another reserve.
   static boolean isFull(Path path) {
     File file = path.toFile();
     // Some file systems do not report their size.
