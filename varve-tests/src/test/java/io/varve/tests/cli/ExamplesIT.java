@@ -63,7 +63,7 @@ class ExamplesIT {
           Map.entry("varve vm show", "vm; vm snapshot shop@before-upgrade"),
           Map.entry("varve hook test", "hook set syslog --on failure --command true"),
           Map.entry("varve hook remove", "hook set syslog --on failure --command true"),
-          Map.entry("varve vm snapshot", "vm"),
+          Map.entry("varve vm snapshot", "vm with two disks"),
           Map.entry("varve vm revert", "vm; vm snapshot shop@before-upgrade; vm off"),
           Map.entry("varve vm clone", "pool create ssd /srv/ssd; vm"),
           Map.entry("varve vm delete", "vm; vm snapshot shop@before-upgrade; vm off"),

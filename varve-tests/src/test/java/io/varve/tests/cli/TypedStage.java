@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// Two pools with the disks and files that examples speak of, put back before each command.
 final class TypedStage implements AutoCloseable {
@@ -106,7 +107,10 @@ final class TypedStage implements AutoCloseable {
 
   private void prepare(String line, List<String> wrong) throws IOException {
     if (line.equals("vm")) {
-      startVm();
+      startVm("shop");
+    } else if (line.equals("vm with two disks")) {
+      varve.ok("disk", "create", "main/shop-data", "64M");
+      startVm("shop", "shop-data");
     } else if (line.equals("vm off")) {
       endVm();
     } else if (line.startsWith("bash ")) {
@@ -116,10 +120,14 @@ final class TypedStage implements AutoCloseable {
     }
   }
 
-  /// The VM shop, on the disk of that name, where there is none.
-  private void startVm() throws IOException {
+  /// Starts the VM shop on these disks, unless it exists.
+  private void startVm(String... disks) throws IOException {
     if (vm == null) {
-      vm = new TestVm("examples", Path.of(varve.ok("disk", "path", "shop").out().strip()));
+      Path[] files =
+          Stream.of(disks)
+              .map(disk -> Path.of(varve.ok("disk", "path", disk).out().strip()))
+              .toArray(Path[]::new);
+      vm = new TestVm("examples", files);
       varve.ok("vm", "add", "shop", vm.address());
     }
   }
@@ -134,7 +142,7 @@ final class TypedStage implements AutoCloseable {
   void type(String line, List<String> wrong) throws IOException {
     String typed = line.replaceFirst(" \\| .*", "").replaceFirst("\\s{2,}.*", "");
     if (typed.startsWith("varve vm add shop ")) {
-      startVm();
+      startVm("shop");
       return;
     }
     if (ELSEWHERE.matcher(typed).matches()) {
