@@ -33,7 +33,7 @@ export function FirstSnapshotDialog({ given }: { given?: string }) {
     ({ items, warnings }) => (
       <>
         {items.length === 0 && <Note tone="info" title="Its disks stay where they are" />}
-        {items.map(({ vm, pool, newDirectory, report, undo }) => (
+        {items.map(({ vm, pool, newDirectory, report, undo, partial }) => (
           <Stack key={vm} gap="xs">
             {newDirectory && (
               <Note tone="info" title={`Creates the pool ${pool}`}>
@@ -41,9 +41,11 @@ export function FirstSnapshotDialog({ given }: { given?: string }) {
               </Note>
             )}
             {showPlan(report)}
-            <Note tone="info" title="To undo it">
-              Choose Release from Varve on the VM's page, or run <code>{undo}</code>
-            </Note>
+            {!partial && (
+              <Note tone="info" title="To undo it">
+                Choose Release from Varve on the VM's page, or run <code>{undo}</code>
+              </Note>
+            )}
           </Stack>
         ))}
         <Warnings of={warnings ?? []} />

@@ -12,4 +12,6 @@ public record DomainAdoption(
     @Doc("The pool's directory if it is created for them; otherwise null.")
         @Nullable String newDirectory,
     @Doc("What is moved, copied and left out.") RelocationReport report,
-    @Doc("The command that gives the VM standalone images again.") String undo) {}
+    @Doc("The command that gives the VM standalone images again.") String undo,
+    @Doc("True if the VM already had disks in a pool. `undo` releases those too.")
+        boolean partial) {}

@@ -153,7 +153,9 @@ final class AdoptOption {
       lines.add("  new pool in " + adoption.newDirectory());
     }
     lines.addAll(RelocationText.details(session, adoption.report()));
-    lines.add("  to undo it: " + adoption.undo());
+    if (!adoption.partial()) {
+      lines.add("  to undo it: " + adoption.undo());
+    }
     return lines;
   }
 }

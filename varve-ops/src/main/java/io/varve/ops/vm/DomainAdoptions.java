@@ -248,7 +248,8 @@ final class DomainAdoptions {
                 pool.name(),
                 creates ? String.valueOf(directory) : null,
                 report,
-                undo(vm, outside, report))));
+                undo(vm, outside, report),
+                own != null)));
     return vm;
   }
 
@@ -392,8 +393,11 @@ final class DomainAdoptions {
       String adopted =
           done.values().stream()
               .map(each ->
-                  "%s was adopted into pool '%s' (to undo that: %s)"
-                      .formatted(each.vm(), each.pool(), each.undo()))
+                  each.partial()
+                      ? "the new disks of %s were adopted into pool '%s'"
+                          .formatted(each.vm(), each.pool())
+                      : "%s was adopted into pool '%s' (to undo that: %s)"
+                          .formatted(each.vm(), each.pool(), each.undo()))
               .collect(Collectors.joining("; "));
       throw new ApiException(problem.withDetail(problem.detail() + ". Before that, " + adopted), e);
     }
@@ -413,7 +417,8 @@ final class DomainAdoptions {
             plan.pool(),
             plan.newDirectory(),
             report,
-            undo(plan.vm(), step.image, report));
+            undo(plan.vm(), step.image, report),
+            plan.partial());
     if (moves(result)) {
       done.put(plan.vm(), result);
     }

@@ -77,6 +77,7 @@ class SnapshotCoverageTest {
 
     assertThat(both.snapshots()).hasSize(2);
     assertThat(both.adoption().undo()).isEqualTo("varve vm release web --to " + directory);
+    assertThat(both.adoption().partial()).isTrue();
   }
 
   @Test
