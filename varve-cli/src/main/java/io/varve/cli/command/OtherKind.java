@@ -4,6 +4,8 @@ package io.varve.cli.command;
 import io.varve.api.ApiException;
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.disk.ShowChain;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.system.SystemRequest;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.engine.DiskAddress;
@@ -64,7 +66,9 @@ final class OtherKind {
     }
     String command = spec.qualifiedName().replaceFirst("^varve ", "");
     String other = words.isEmpty() ? null : command(vm, command, words.getFirst());
-    if (other == null || !isThere(session, vm, name(words.getFirst()))) {
+    if (other == null
+        || !isThere(session, vm, name(words.getFirst()))
+        || (vm && isDomain(session, name(words.getFirst())))) {
       return error;
     }
     return withCure(
@@ -95,6 +99,17 @@ final class OtherKind {
 
   private static String name(String word) {
     return word.replaceFirst("@.*", "");
+  }
+
+  /// A released domain leaves a disk of its name, which it no longer uses.
+  private static boolean isDomain(Session session, String name) {
+    try {
+      return session.call(ProtectionOperations.LIST_DOMAINS, new SystemRequest()).stream()
+          .anyMatch(domain -> domain.name().replaceFirst("^[^#]*://[^#]*#", "").equals(name));
+    } catch (ApiException _) {
+      // Only an administrator may list them. The original error is reported in any case.
+      return false;
+    }
   }
 
   private static boolean isThere(Session session, boolean disk, String name) {

@@ -203,6 +203,42 @@ class RevertDefinitionIT {
   }
 
   @Test
+  void aVmWithoutADomainNeverGetsTheHardwareOfAnotherSnapshot() throws IOException {
+    define(VirtInstall.BIOS, "");
+    ok("vm snapshot web@small");
+    String small = bed.settings("web");
+    bed.virsh("setmaxmem web 64M --config");
+    ok("vm snapshot web@large");
+    bed.virsh("undefine", "web");
+
+    ok("vm revert web@small --yes");
+    ok("vm define web");
+    assertThat(bed.settings("web")).isEqualTo(small);
+
+    attach(bed.diskXml("data", "vdb"));
+    ok("vm snapshot web@more");
+    bed.virsh("undefine", "web");
+    assertThat(bed.cli.refused(1, "vm", "revert", "web@small", "--yes").err())
+        .contains("varve vm define web");
+    ok("vm define web");
+    ok("vm revert web@small --yes");
+    assertThat(bed.settings("web")).isEqualTo(small);
+  }
+
+  @Test
+  void theDiskThatAReleasedDomainHasLeftIsNotSuggested() throws IOException {
+    define(VirtInstall.BIOS, "");
+    ok("vm snapshot web@good");
+    ok("vm release web --to " + bed.folder);
+    // Varve finds the domains of a private daemon only through a registered one.
+    bed.define("db", "<devices>" + bed.diskXml("db", "vda") + "</devices>");
+
+    assertThat(bed.cli.refused(1, "vm", "revert", "web@good", "--yes").err())
+        .contains("not registered")
+        .doesNotContain("snapshot revert");
+  }
+
+  @Test
   void aListGetsSwappedAndReplacedDisksBack() throws IOException {
     define(VirtInstall.BIOS, bed.diskXml("data", "vdb"));
     bed.define("db", "<devices>" + bed.diskXml("db", "vda") + "</devices>");

@@ -9,6 +9,7 @@ import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.access.drift.Drift;
 import io.varve.engine.internal.access.guard.StrandedFiles;
 import io.varve.engine.internal.access.machine.HostView;
+import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
@@ -363,6 +364,30 @@ record DefinitionRepair(
               "it now opens its files itself; to serve them again: varve vm serve " + vm.name());
     }
     return changes;
+  }
+
+  /// Refuses the revert of a VM that has lost its domain, unless [#define] would then select the
+  /// snapshot's definition.
+  ///
+  /// @param compute a revert does not change the order of such snapshots
+  void requireDefinable(Machine machine, VmSnapshots.Coverage snapshot, boolean compute)
+      throws IOException {
+    SavedVmState state = snapshot.state();
+    if (state == null
+        || state.bootDefinition() == null
+        || !connector.catalog().require(machine.name()).hasDefinition()) {
+      return;
+    }
+    SavedVmState selected = compute ? newestState(machine.found()).orElse(state) : state;
+    if (!snapshot.excluded().isEmpty()
+        || !snapshot.detached().isEmpty()
+        || !selected.record().id().equals(state.record().id())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has no domain that could get the snapshot's hardware and disks"
+              .formatted(machine.name()),
+          "Run 'varve vm define %s' first. %s".formatted(machine.name(), DefinitionRevert.KEEP));
+    }
   }
 
   /// The newest intact state that has a definition with all of these disks.

@@ -222,6 +222,9 @@ public record VmRollbacksImpl(
     }
     List<ResolvedDisk> others =
         machine.found().stream().filter(disk -> !reverted.contains(disk)).toList();
+    if (state != null && !spec.keepDefinition() && !machine.defined() && !machine.runs()) {
+      repair().requireDefinable(machine, coverage, isCompute);
+    }
     RevertPlan.Target target =
         new RevertPlan.Target(
             snapshot,
