@@ -9,7 +9,9 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.view.Internals;
+import io.varve.engine.view.Undo;
 import io.varve.engine.vm.FakeVm;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
@@ -88,6 +90,26 @@ class ColdRevertCrashTest {
       }
     }
     assertThat(outcomes).containsExactly(1, 2);
+  }
+
+  @Test
+  void aKilledRevertCanBePreviewedAndRepeated() throws IOException {
+    Spec spec = new Spec(null, TestBed.START.plus(Undo.PERIOD), false, true, true, false);
+    for (int cut = 0; ; cut++) {
+      try (TestMachine machine = machine(root.resolve("cut-" + cut), Writers.FILES)) {
+        if (!machine.bed.diesAt(cut, revert(machine, spec))) {
+          break;
+        }
+        String when = "killed before step " + cut;
+        VmRollbacks rollbacks = Internals.of(machine.bed.varve).rollbacks();
+
+        assertThat(rollbacks.preview("shop", "one", spec).refusal()).as(when).isNull();
+        assertThat(rollbacks.run("shop", "one", spec).vm().problem()).as(when).isNull();
+
+        assertThat(machine.status()).as(when).isEqualTo(VmStatus.RUNNING);
+        assertThat(machine.content()).as(when).isEqualTo(1);
+      }
+    }
   }
 
   @Test

@@ -80,6 +80,9 @@ public final class VmDisks {
         journal.settle(poolDir, vm, open);
       }
     }
+    if (vm != null && EngineCall.unfinished(vm) != null && !hasIntents(vm)) {
+      EngineCall.isFinished(vm);
+    }
   }
 
   /// Recovers the interrupted operations of all connected VMs.

@@ -180,6 +180,11 @@ public final class EngineCall {
     now().unfinished.put(subject, why);
   }
 
+  /// Records that the interrupted operations on a VM have been recovered.
+  public static void isFinished(String vm) {
+    now().unfinished.remove(vm);
+  }
+
   /// Describes the unrecovered operation on a disk or VM, or returns null.
   public static @Nullable String unfinished(Object subject) {
     VarveException why = now().unfinished.get(subject);

@@ -16,6 +16,7 @@ import io.varve.engine.internal.disk.snapshot.UndoSnapshots;
 import io.varve.engine.internal.disk.snapshot.compute.TakeInside;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.state.SavedVmState;
@@ -88,6 +89,10 @@ final class VmUndo {
     String obstacle = undoSnapshots.obstacle(plan.machine().found(), compute);
     if (obstacle != null) {
       return Undo.impossible(obstacle);
+    }
+    if (EngineCall.unfinished(machine.name()) != null) {
+      // The revert first recovers that operation, so the files that the VM has open do not count.
+      return Undo.keptAs(name);
     }
     try {
       if (plan.steps().contains(Step.KEEP)) {
