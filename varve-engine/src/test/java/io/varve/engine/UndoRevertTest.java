@@ -30,6 +30,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// What a revert of a disk does with the state that it replaces. Disk `d` has the content 1 at
 /// `good`, and 2 now.
@@ -223,6 +225,47 @@ final class UndoRevertTest {
         .extracting(SnapshotView::name)
         .containsExactly("good");
     assertThat(bed.read("e", 0)).isEqualTo(2);
+  }
+
+  @Test
+  void collectingNowDeletesAComputeSnapshotToo() throws IOException {
+    bed.varve.pools().create(PoolSpec.external("x", Files.createDirectory(root.resolve("lun"))));
+    bed.varve.disks().create("x", "e", DiskSpec.of(MIB));
+    bed.varve.snapshots().create(at("e"), "good", SnapshotKindChoice.AUTO);
+    bed.write("e", 0, 2, BLOCK);
+    bed.varve.snapshots().revert(at("e@good"), null);
+    assertThat(bed.varve.pools().collect("x", false).freedBytes()).isZero();
+
+    assertThat(bed.varve.pools().collect("x", true).freedBytes()).isGreaterThanOrEqualTo(BLOCK);
+
+    assertThat(bed.varve.snapshots().list(at("e")))
+        .extracting(SnapshotView::name)
+        .containsExactly("good");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aComputeSnapshotIsRevertedOrDeletedInAFullPool(boolean delete) throws IOException {
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(root, 64 * MIB);
+        TestBed own = new TestBed(root.resolve("home"))) {
+      own.varve.pools().create(PoolSpec.virtual(POOL, small.root().resolve("pool")));
+      own.varve.pools().addHost(POOL, "one");
+      own.varve.pools().addHost(POOL, "two");
+      own.withDisk("d", 64 * MIB).write("d", 0, 1, BLOCK);
+      own.varve.snapshots().create(at("d"), "good", SnapshotKindChoice.COMPUTE);
+      own.write("d", 0, 2, BLOCK);
+      own.varve.snapshots().create(at("d"), "later", SnapshotKindChoice.COMPUTE);
+      own.write("d", 0, 3, 8 * MIB);
+      small.fill();
+
+      if (delete) {
+        own.varve.snapshots().delete(at("d@later"));
+        assertThat(names(own)).containsExactly("good");
+      } else {
+        assertThat(revert(own, "good")).isEqualTo("later");
+        assertThat(own.read("d", 0)).isEqualTo(1);
+      }
+    }
   }
 
   @Test

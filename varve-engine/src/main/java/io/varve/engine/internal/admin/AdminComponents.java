@@ -11,6 +11,7 @@ import io.varve.engine.internal.admin.cluster.MigrationsImpl;
 import io.varve.engine.internal.admin.cluster.OwnerSnapshots;
 import io.varve.engine.internal.admin.cluster.SharedPoolsImpl;
 import io.varve.engine.internal.admin.cluster.TakeoversImpl;
+import io.varve.engine.internal.admin.core.ComputeUndoSnapshots;
 import io.varve.engine.internal.admin.core.JobsImpl;
 import io.varve.engine.internal.admin.core.PoolsImpl;
 import io.varve.engine.internal.admin.core.UpkeepImpl;
@@ -68,7 +69,8 @@ public final class AdminComponents {
             merges.compaction(),
             vm.staleChains,
             access.jobs,
-            rescan);
+            rescan,
+            new ComputeUndoSnapshots(context, vm.snapshots, vm.vms));
     jobs =
         new JobsImpl(
             context,

@@ -84,6 +84,7 @@ public final class PoolsImpl implements Pools {
   private final JobRunner jobs;
   private final PoolViews views;
   private final Rescan rescan;
+  private final ComputeUndoSnapshots computeUndos;
 
   public PoolsImpl(
       Context context,
@@ -94,7 +95,8 @@ public final class PoolsImpl implements Pools {
       Compaction compaction,
       StaleChains staleChains,
       JobRunner jobs,
-      Rescan rescan) {
+      Rescan rescan,
+      ComputeUndoSnapshots computeUndos) {
     this.context = context;
     this.journal = journal;
     this.resolver = resolver;
@@ -105,6 +107,7 @@ public final class PoolsImpl implements Pools {
     this.jobs = jobs;
     this.views = new PoolViews(context);
     this.rescan = rescan;
+    this.computeUndos = computeUndos;
   }
 
   @Override
@@ -462,6 +465,9 @@ public final class PoolsImpl implements Pools {
       CollectOutcome all = new CollectOutcome(0, 0, 0, 0, List.of());
       for (UUID family : families(poolDir)) {
         all = sum(all, collect(poolDir, family, now));
+      }
+      if (now) {
+        all = sum(all, computeUndos.deleteAll(poolDir));
       }
       staleChains.refreshPools(List.of(poolDir));
       HeldOpen held = new HeldAccounts(context, poolDir).ofPool();

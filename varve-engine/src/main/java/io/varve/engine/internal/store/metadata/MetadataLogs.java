@@ -165,7 +165,7 @@ public final class MetadataLogs implements Rows {
 
   @Override
   public void shareReserve(PoolDirectory poolDir) throws IOException {
-    if (LogFile.isFull(poolDir.root())) {
+    if (poolDir.virtual() && LogFile.isFull(poolDir.root())) {
       try (LogWriter writer = Objects.requireNonNull(logs.of(poolDir.row()).lock(true))) {
         writer.shrinkReserve();
       }

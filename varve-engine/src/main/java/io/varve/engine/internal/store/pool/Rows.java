@@ -71,6 +71,8 @@ public interface Rows extends Catalog {
   void renew(PoolDirectory poolDir, Fence poolFence) throws IOException;
 
   /// If the pool's file system is full, returns most of the log's reserve to it, for an operation
-  /// that must write a few blocks before it can free more. Not allowed inside a transaction.
+  /// that must write a few blocks before it can free more. Not allowed inside a transaction. Call
+  /// it after the intents are stored, whose transaction may renew the reserve. External storage has
+  /// none.
   void shareReserve(PoolDirectory poolDir) throws IOException;
 }

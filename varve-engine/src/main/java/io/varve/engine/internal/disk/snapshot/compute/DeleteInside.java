@@ -103,6 +103,9 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
                 .step(
                     "change",
                     () -> {
+                      for (LiveDisk disk : disks) {
+                        context.rows().shareReserve(disk.found().poolDir());
+                      }
                       for (int i = 0; i < requests; i++) {
                         InternalSnapshot snapshot = snapshots.get(i);
                         inside.delete(disks.get(i).open(), snapshot.name(), snapshot.id());

@@ -152,7 +152,12 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
         poolDir,
         found.disk().family(),
         it,
-        steps -> steps.step("change", () -> changed.add(change(poolDir, it))));
+        steps -> {
+          if (!operation.equals(CREATE)) {
+            steps.step(null, () -> context.rows().shareReserve(poolDir));
+          }
+          steps.step("change", () -> changed.add(change(poolDir, it)));
+        });
     return changed.getFirst();
   }
 

@@ -91,6 +91,7 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
       steps.step(null, () -> OfflineComputeSnapshot.repair(file));
     }
     steps
+        .step(null, () -> context.rows().shareReserve(steps.poolDir()))
         .step("change", () -> apply(file, it))
         // Record the decision: a disk that already equalled the snapshot does not show that the
         // revert has started.

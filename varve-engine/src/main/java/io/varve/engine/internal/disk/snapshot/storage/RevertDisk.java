@@ -107,7 +107,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
             steps.step(
                 "overlay",
                 () -> {
-                  makeRoom(List.of(found));
+                  shareReserves(List.of(found));
                   makeOverlay(poolDir, found.disk(), target, it);
                   Directories.flush(poolDir.folder());
                 }));
@@ -185,7 +185,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         parts,
         steps ->
             steps
-                .step(null, () -> makeRoom(disks))
+                .step(null, () -> shareReserves(disks))
                 .step("files", () -> files.prepare(parts))
                 .step(
                     "overlay",
@@ -201,8 +201,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
 
   /// On a full file system, the overlays take their space from the reserve of the metadata log. The
   /// old layers cannot provide it, because a crash must leave them intact until the commit point.
-  /// Call it after the intents are stored, whose transaction may renew that reserve.
-  void makeRoom(List<ResolvedDisk> disks) throws IOException {
+  void shareReserves(List<ResolvedDisk> disks) throws IOException {
     for (PoolDirectory poolDir : disks.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
       context.rows().shareReserve(poolDir);
     }

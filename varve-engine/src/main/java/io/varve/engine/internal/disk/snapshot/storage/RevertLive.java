@@ -132,7 +132,8 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         first ->
             first
                 .onFailure(session::close)
-                .step(null, () -> offline.makeRoom(disks.stream().map(LiveDisk::found).toList()))
+                .step(
+                    null, () -> offline.shareReserves(disks.stream().map(LiveDisk::found).toList()))
                 .step(null, () -> saveState(source, all))
                 .step("overlay", () -> overlays(disks, targets, all))
                 .step("restart", () -> session.vm().restartOn(layers))
