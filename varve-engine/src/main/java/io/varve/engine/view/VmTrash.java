@@ -27,6 +27,7 @@ public interface VmTrash {
   /// @param files its UEFI variables and TPM state, if they stay where they are
   /// @param formerDisks the addresses of the disks that stay because they have left the VM
   /// @param clones the addresses of the disks that are backed by its snapshots
+  /// @param lostDevices its devices whose disks are already deleted
   record Plan(
       Duration recoverableFor,
       @Nullable String obstacle,
@@ -34,7 +35,8 @@ public interface VmTrash {
       boolean domainStays,
       List<Path> files,
       List<String> formerDisks,
-      List<String> clones) {}
+      List<String> clones,
+      List<String> lostDevices) {}
 
   record Result(Plan plan, Map<DiskAddress, DeleteOutcome> disks) {}
 

@@ -165,7 +165,10 @@ record VmDeleting(
       remains.add("the data that its clones share: " + String.join(", ", plan.clones()));
     }
     return Stream.concat(
-            kept.stream(), remains.stream().map(each -> new ExcludedDisk(null, each, true)))
+            kept.stream()
+                .filter(
+                    disk -> plan.lostDevices().stream().noneMatch(it -> it.equals(disk.device()))),
+            remains.stream().map(each -> new ExcludedDisk(null, each, true)))
         .toList();
   }
 

@@ -4,11 +4,13 @@ package io.varve.ops.life;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.SendDisks;
 import io.varve.api.disk.DeletedDisk;
 import io.varve.api.disk.DiskOperations;
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
@@ -186,6 +188,23 @@ class DeletedVmTest {
   }
 
   @Test
+  void theFixForAHeldSnapshotReleasesAllOfItsDisks() {
+    snapshot("web", "one");
+    Map<String, String> whole = Map.of("disk", "web", "snapshot", "one");
+    call(SnapshotOperations.HOLD, whole);
+
+    for (var operation : List.of(VmOperations.PREVIEW_DELETE, VmOperations.DELETE)) {
+      assertThatThrownBy(() -> call(operation, Map.of("vm", "web")))
+          .isInstanceOfSatisfying(
+              ApiException.class,
+              e -> assertThat(e.problem().cure()).endsWith("varve snapshot release web@one"));
+    }
+
+    call(SnapshotOperations.RELEASE, whole);
+    assertThat(delete("web").undefined()).isTrue();
+  }
+
+  @Test
   void aReplicaIsNotAFormerDisk() {
     snapshot("web", "one");
     host.call(
@@ -207,7 +226,7 @@ class DeletedVmTest {
       if (Internals.of(host.varve).vmDirectory().find(name).isPresent()
           && !disks().contains(name)) {
         assertThatThrownBy(() -> recover(name)).hasMessageContaining("was interrupted");
-        delete(name);
+        assertThat(delete(name).excluded()).extracting(ExcludedDisk::device).doesNotContain("vda");
         assertThat(recover(name)).as("killed at step %d", step).isEqualTo(guest.state);
         refusals++;
       }

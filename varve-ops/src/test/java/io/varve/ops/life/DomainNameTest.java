@@ -185,6 +185,17 @@ class DomainNameTest {
   }
 
   @Test
+  void aDetachedDiskOfASnapshotIsRenamedToo() {
+    snapshot("web", "one");
+    web.domain.files.remove("vdb");
+    snapshot("web", "two");
+
+    call(VmOperations.RENAME, Map.of("vm", "web", "name", "shop"));
+
+    assertThat(disks()).containsExactly("shop", "shop-data");
+  }
+
+  @Test
   void aDiskThatAHookNamesKeepsItsName() {
     call(
         HookOperations.SET,

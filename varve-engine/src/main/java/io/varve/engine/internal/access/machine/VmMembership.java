@@ -8,7 +8,9 @@ import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateRecord;
+import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.view.VmDirectory;
@@ -17,12 +19,14 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -202,6 +206,32 @@ public final class VmMembership {
       }
     }
     return addresses;
+  }
+
+  /// The addresses of the disks that were the VM's, according to its records or its snapshots, and
+  /// that are no other VM's.
+  ///
+  /// @param own selects the disks that it has now
+  public List<String> formerDisks(RegisteredVm vm, Predicate<UUID> own) throws IOException {
+    Set<UUID> ids = new LinkedHashSet<>(detached(vm.name()).keySet());
+    for (RecordedDisk disk : vm.recordedDisks()) {
+      Optional.ofNullable(disk.id()).ifPresent(ids::add);
+    }
+    for (SavedVmState state : new VmStates(context).all()) {
+      List<UUID> members = state.record().disks().stream().map(StateRecord.Member::disk).toList();
+      // A replica's records have the VM's id too.
+      boolean replica = state.isReceived() && members.stream().noneMatch(own);
+      if (!replica && vm.vmId() != null && vm.vmId().equals(state.record().vmId())) {
+        ids.addAll(members);
+      }
+    }
+    List<String> former = new ArrayList<>();
+    for (UUID id : ids) {
+      if (!own.test(id) && vmsOf(id).stream().allMatch(vm.name()::equals)) {
+        address(id).ifPresent(former::add);
+      }
+    }
+    return former;
   }
 
   /// Accepts that a disk has left a VM, also if the VM is still recorded with it. Idempotent.

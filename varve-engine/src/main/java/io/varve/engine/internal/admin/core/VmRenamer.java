@@ -8,6 +8,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Disks;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.guard.StartRecords;
 import io.varve.engine.internal.access.job.OperationRunner;
@@ -41,6 +42,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Renames a VM: its domain, then its disks, and its record last. Each step is atomic and is
@@ -88,14 +90,26 @@ public record VmRenamer(
               return updateDomain(catalog.require(vm), newName, withDomain);
             });
     context.step("vm-record", "disks");
-    List<String> kept = renameDisks(catalog.require(vm), newName, veto);
-    locks.onDisks(
-        addresses(vm),
-        found -> {
-          requirePossible(vm, id, newName, found);
-          return renameRecord(vm, newName, found);
-        });
-    kept.forEach(context.config().progress()::warning);
+    try {
+      List<String> kept = renameDisks(catalog.require(vm), newName, veto);
+      locks.onDisks(
+          addresses(vm),
+          found -> {
+            requirePossible(vm, id, newName, found);
+            return renameRecord(vm, newName, found);
+          });
+      kept.forEach(context.config().progress()::warning);
+    } catch (IOException | VarveException e) {
+      if (withDomain && defined) {
+        context
+            .config()
+            .progress()
+            .warning(
+                "the domain is now '%s'; the VM and its disks follow once this failure is resolved"
+                    .formatted(newName));
+      }
+      throw e;
+    }
     if (defined) {
       new StartRecords(context, connector).publish(newName);
     }
@@ -182,11 +196,17 @@ public record VmRenamer(
     return stored;
   }
 
-  /// Renames the disks `VM` and `VM-*`. Returns a warning for each one that keeps its name.
+  /// Renames the disks `VM` and `VM-*`, also those that a revert may attach again. Returns a
+  /// warning for each one that keeps its name.
   private List<String> renameDisks(RegisteredVm vm, String newName, DiskVeto veto)
       throws IOException {
     List<String> kept = new ArrayList<>();
-    for (DiskAddress address : addresses(vm.name())) {
+    List<DiskAddress> all = new ArrayList<>(addresses(vm.name()));
+    Predicate<UUID> own = id -> vm.recordedDisks().stream().anyMatch(it -> id.equals(it.id()));
+    for (String former : new VmMembership(context).formerDisks(vm, own)) {
+      all.add(DiskAddress.parseDisk(former));
+    }
+    for (DiskAddress address : all) {
       ResolvedDisk disk = new Resolver(context).disk(address);
       String name = disk.disk().name();
       // An interrupted rename of `web` to `web-old` has left a disk that fits both names.

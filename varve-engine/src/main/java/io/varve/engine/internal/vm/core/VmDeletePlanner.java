@@ -15,8 +15,6 @@ import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
-import io.varve.engine.internal.store.state.SavedVmState;
-import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
@@ -38,7 +36,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -65,7 +62,7 @@ final class VmDeletePlanner {
   private final DeletedVms.@Nullable Entry interrupted;
 
   private boolean defined;
-  private boolean lostDisks;
+  private final List<String> lostDevices = new ArrayList<>();
   private boolean otherDisks;
   private List<VmFile> firmware;
 
@@ -111,7 +108,9 @@ final class VmDeletePlanner {
               Files.notExists(disk.file())
                   ? PoolDirectory.layerOf(disk.file()).isPresent()
                   : deletes.disks().isDeleted(disk);
-          lostDisks |= lost;
+          if (lost) {
+            lostDevices.add(disk.device());
+          }
           otherDisks |= !lost && !Files.notExists(disk.file());
         }
       }
@@ -119,7 +118,9 @@ final class VmDeletePlanner {
         if (export.writable() && deletes.servedFiles().find(export) == null) {
           boolean lost =
               vm.recordedDisks().stream().anyMatch(disk -> disk.address().equals(export.name()));
-          lostDisks |= lost;
+          if (lost) {
+            lostDevices.add(export.device());
+          }
           otherDisks |= !lost;
         }
       }
@@ -221,7 +222,8 @@ final class VmDeletePlanner {
 
   /// A domain goes if it could not start without the deleted disks.
   private boolean undefines() {
-    return defined && (spec.undefine() || !own.isEmpty() || (lostDisks && recorded.isEmpty()));
+    return defined
+        && (spec.undefine() || !own.isEmpty() || (!lostDevices.isEmpty() && recorded.isEmpty()));
   }
 
   /// A disk that stays may be useless without the TPM, and so may one that is recovered.
@@ -299,34 +301,13 @@ final class VmDeletePlanner {
         undefines(),
         domainStays,
         files,
-        formerDisks(),
-        clones());
+        new VmMembership(context).formerDisks(vm, this::isOwn),
+        clones(),
+        List.copyOf(lostDevices));
   }
 
   private boolean isOwn(UUID disk) {
     return own.stream().anyMatch(each -> each.disk().id().equals(disk));
-  }
-
-  /// The disks that were the VM's, according to its records or its snapshots, and no other VM's.
-  private List<String> formerDisks() throws IOException {
-    VmMembership membership = new VmMembership(context);
-    Set<UUID> ids = new LinkedHashSet<>(membership.detached(vm.name()).keySet());
-    recorded.forEach(disk -> ids.add(disk.disk().id()));
-    for (SavedVmState state : new VmStates(context).all()) {
-      // A replica's records have the VM's id too.
-      boolean replica =
-          state.isReceived() && state.record().disks().stream().noneMatch(it -> isOwn(it.disk()));
-      if (!replica && vm.vmId() != null && vm.vmId().equals(state.record().vmId())) {
-        state.record().disks().forEach(member -> ids.add(member.disk()));
-      }
-    }
-    List<String> former = new ArrayList<>();
-    for (UUID id : ids) {
-      if (!isOwn(id) && membership.vmsOf(id).stream().allMatch(vm.name()::equals)) {
-        membership.address(id).ifPresent(former::add);
-      }
-    }
-    return former;
   }
 
   private List<String> clones() {

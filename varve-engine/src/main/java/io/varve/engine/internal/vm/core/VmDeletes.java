@@ -95,6 +95,23 @@ public record VmDeletes(
     Holds.requireFree(context, member.disk(), rows, vm);
   }
 
+  /// Checks the holds of users on the VM's snapshots. The delete releases those of replicas.
+  private void requireNoneHeld(String vm, List<ResolvedDisk> own) throws IOException {
+    for (ResolvedDisk disk : own) {
+      for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.disk().id()))) {
+        if (context
+            .read(tx -> tx.hold(row.id()))
+            .filter(hold -> !hold.holder().startsWith(Holds.REPLICA))
+            .isPresent()) {
+          states.find(vm, own, row.name()).stream()
+              .flatMap(snapshot -> snapshot.members().stream())
+              .filter(member -> member.id().equals(row.id()))
+              .forEach(member -> requireNotHeld(vm, member));
+        }
+      }
+    }
+  }
+
   /// Deletes the members of a snapshot that still exist, also on disks that have left the VM.
   Map<DiskAddress, DeleteOutcome> deleteState(String vm, String snapshot, @Nullable Duration grace)
       throws IOException {
@@ -174,7 +191,9 @@ public record VmDeletes(
   Map<DiskAddress, DeletePreview> preview(String vm) throws IOException {
     connector.catalog().requireListed(vm);
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
-    for (ResolvedDisk disk : disksOfStoppedVm(connector.catalog().require(vm))) {
+    List<ResolvedDisk> own = disksOfStoppedVm(connector.catalog().require(vm));
+    requireNoneHeld(vm, own);
+    for (ResolvedDisk disk : own) {
       DiskAddress address = DiskAddress.parse(disk.address());
       previews.put(address, preview(address));
     }
@@ -219,6 +238,7 @@ public record VmDeletes(
       operations.drift().requireNoOverlay(disk);
     }
     List<ResolvedDisk> own = disksOfStoppedVm(entry);
+    requireNoneHeld(vm, own);
     for (ResolvedDisk disk : own) {
       requireUnused(vm, disk);
       requireNotShared(vm, disk);
