@@ -9,6 +9,8 @@ import io.varve.testkit.Seed;
 import io.varve.testkit.Shards;
 import io.varve.tests.cli.ManagedDomain.State;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -28,6 +30,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Shards(2)
 class MachineModelIT {
   private static final Pattern UNDO = Pattern.compile("to undo[^\n]*: varve (.*)");
+
+  /// The fix for the UEFI variables that libvirt 9.0 leaves behind when it renames a domain.
+  private static final Pattern MOVE_VARIABLES =
+      Pattern.compile("former file there: mv (\\S+) (\\S+)");
 
   private enum Change {
     RENAME,
@@ -159,7 +165,17 @@ class MachineModelIT {
     use(machine);
     String name = "s" + ++counter;
     String daemonOfNewVm = machine.snapshots.isEmpty() ? daemon.uri() + "#" : "";
-    varve("vm snapshot %s%s@%s --adopt".formatted(daemonOfNewVm, machine.domain.name(), name));
+    String line =
+        "vm snapshot %s%s@%s --adopt".formatted(daemonOfNewVm, machine.domain.name(), name);
+    history.add("varve " + line);
+    Cli.Result result = bed.cli.run(line.split(" "));
+    Matcher move = MOVE_VARIABLES.matcher(result.err());
+    if (move.find()) {
+      Files.move(Path.of(move.group(1)), Path.of(move.group(2)));
+      varve(line);
+    } else {
+      assertThat(result.code()).as(result.err()).isZero();
+    }
     machine.snapshots.put(name, machine.expected);
     verify();
   }
