@@ -52,7 +52,10 @@ record Succession(long generation, List<String> notes) {
   /// @throws RefusedException if the source was superseded
   static Succession of(BackupTarget.Source source, @Nullable Backup previous, String repository) {
     Map<UUID, Long> generations = new HashMap<>();
-    source.disks().forEach(disk -> generations.put(disk.id(), disk.generation()));
+    for (BackupTarget.Disk disk : source.disks()) {
+      generations.put(disk.id(), disk.generation());
+      disk.predecessors().forEach(id -> generations.put(id, disk.generation()));
+    }
     String subject =
         source.state() == null
             ? "disk:" + source.disks().getFirst().address()
@@ -61,7 +64,7 @@ record Succession(long generation, List<String> notes) {
   }
 
   /// @param subject as a command names the source
-  /// @param generations by the id of each of its disks
+  /// @param generations by the id of each of its disks, and of their predecessors
   static Succession of(
       String name,
       String subject,

@@ -122,7 +122,7 @@ class LargeBackupTest {
       UUID id = new UUID(disk, 0);
       all.add(
           new BackupTarget.Disk(
-              "d" + disk, "p/d" + disk, id, 0, history.getLast(), history, id, false));
+              "d" + disk, "p/d" + disk, id, 0, history.getLast(), history, id, false, List.of()));
     }
     return new BackupTarget.Source("files", SOURCE, null, all, thin, false, null);
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops;
 
+import java.io.IOException;
+
 import io.varve.api.Problem;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
@@ -77,6 +79,12 @@ public interface OperationContext {
   ///
   /// @param followed the destination is part of the VM's protection
   @Nullable String hostSettings(VmView vm, String to, boolean followed);
+
+  /// True if the rule for all domains backs a VM up to a destination.
+  boolean isRuleDestination(String vm, String to);
+
+  /// Fits the schedule of a VM to the pool that it has just been adopted into.
+  void replanProtection(String vm) throws IOException;
 
   /// Names a pool that the request affects, so that callers who are limited to it see the audit
   /// record. The dispatcher does this for the request's `pool` and `disk` fields.

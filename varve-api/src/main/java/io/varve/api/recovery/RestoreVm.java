@@ -39,19 +39,17 @@ public record RestoreVm(
         boolean failback,
     @Doc("For a backup in a bucket: read the bucket as it was at this time.")
         @Nullable Instant asOf,
-    @Doc(
-            "Restore over the registered VM, which must be off and have the source's id. It keeps"
-                + " its identity, definition and protection. What is readable stays as a snapshot.")
+    @Doc("Restore over the VM, wherever its disks are. It keeps its identity and its protection. What is readable is saved first. Only administrators may write to images outside the pools.")
         boolean replace,
     @AdminOnly
         @Doc(
-            "Write the disks of a VM that were left in place back to their original images, and"
-                + " create those that are lost. Check the paths with `dryRun` first.")
+            "Like `replace`. If the domain is gone, disks that were left in place are restored to their original paths. Check those with `dryRun` first.")
         boolean toOriginal,
     @Doc(
             "Connect the VM to other networks or bridges, each as `OLD=NEW`. `NEW` is a libvirt"
                 + " network or a bridge of this host.")
-        @Nullable List<String> network) {
+        @Nullable List<String> network,
+    @Doc("With `replace`: power a running guest off, and start it afterwards.") boolean restart) {
   /// Starts a request for the latest snapshot of `source`.
   public static RestoreVmBuilder of(String source) {
     return RestoreVmBuilder.builder().source(source);

@@ -16,9 +16,15 @@ public final class RelocateOperations {
 
   public static final Operation<ReleaseVm, RelocationReport> RELEASE_VM =
       Operation.post("releaseVm", "/vms/{vm}/release", ReleaseVm.class)
-          .requires(Permission.ADMINISTER, "Gives a libvirt VM standalone files and unregisters it")
+          .requires(Permission.ADMINISTER, "Gives a libvirt VM standalone files")
           .runs(Placement.QUORUM)
           .returns(RelocationReport.class);
+
+  public static final Operation<ReleaseVms, ReleasedVms> RELEASE_ALL =
+      Operation.post("releaseVms", "/vm-releases", ReleaseVms.class)
+          .requires(Permission.ADMINISTER, "Gives all VMs standalone files")
+          .runs(Placement.QUORUM)
+          .returns(ReleasedVms.class);
 
   public static final Operation<MoveVm, RelocationReport> MOVE_VM =
       Operation.post("moveVm", "/vms/{vm}/move", MoveVm.class)

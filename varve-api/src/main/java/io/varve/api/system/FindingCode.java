@@ -127,6 +127,10 @@ public enum FindingCode {
   /// This host differs from what a restore was asked for: a VM, its protection, a network, a
   /// storage pool or the rule. Advice while the restore is running.
   RESTORE_INCOMPLETE(AttentionKind.VM_PROBLEM),
+  /// The rule for all domains covers a domain that lacks its schedule, its retention or one of its
+  /// destinations.
+  RULE_NOT_MET(AttentionKind.VM_PROBLEM),
+
   /// Advice: a protected VM was removed.
   PROTECTION_SUSPENDED(AttentionKind.VM_PROBLEM),
   /// Advice: the libvirt hook is missing, or a VM with a shared disk has autostart.

@@ -30,14 +30,12 @@ public record RevertVm(
                 + " default, the nearest of its destinations that has it.")
         @Nullable String fetchFrom,
     @Doc(
-            "Write the snapshot back to the images of a VM whose disks were left in place, and"
-                + " restore its definition. The VM must be off. Check the paths with `dryRun`"
-                + " first.")
-        @AdminOnly
+            "If the domain of a VM with mirrors is gone, restore its original images. Any other revert is the same without it.")
+@AdminOnly
         boolean toOriginal,
-    @Doc("With `toOriginal`: leave the disks on these devices as they are.")
+    @Doc("If the disks stay in place: leave the disks on these devices as they are.")
         @Nullable List<String> exclude,
-    @Doc("With `toOriginal`: accept a snapshot that lacks UEFI variables or TPM state.")
+    @Doc("If the disks stay in place: accept a snapshot that lacks UEFI variables or TPM state.")
         boolean allowDamage,
     @Doc("Keep the VM's present hardware and disks, instead of those of the snapshot.")
         boolean keepDefinition) {

@@ -30,7 +30,10 @@ public record VmDeletion(
     @Doc("True if the libvirt definition was deleted.") boolean undefined,
     @Doc("Until when `defineVm` recovers the VM; absent if it cannot.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Instant recoverableUntil)
+        @Nullable Instant recoverableUntil,
+@Doc("The repositories whose backup of the snapshot was deleted; absent if there are none.")
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        List<String> repositories)
     implements Judged {
   @Override
   public @Nullable Problem failedPart(Record request) {

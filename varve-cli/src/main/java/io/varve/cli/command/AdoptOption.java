@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.vm.Vm;
+
 import io.varve.api.ApiException;
 import io.varve.api.vm.DomainAdoption;
 import io.varve.api.vm.PreviewAdoptions;
@@ -69,6 +71,24 @@ final class AdoptOption {
     }
   }
 
+  /// Asks a person whether to adopt a VM whose snapshot would otherwise be a backup.
+  void offerInsteadOfBackup(Session session, String vm, List<String> exclude) throws IOException {
+    if (given || !session.mayAsk()) {
+      return;
+    }
+    try {
+      if (Boolean.TRUE.equals(session.call(VmOperations.SHOW, new VmRequest(vm)).vm().direct())) {
+        List<DomainAdoption> plans = session.call(VmOperations.PREVIEW_ADOPTIONS, new PreviewAdoptions(List.of(vm), exclude.isEmpty() ? null : exclude));
+        shown = true;
+        given = !plans.isEmpty() && session.agrees(offer(session, plans), "Adopt it? Otherwise the snapshot is a backup.");
+      }
+    } catch (ApiException e) {
+      if (!e.is("vm-not-found")) {
+        session.note("no adoption is offered: " + e.problem().detail());
+      }
+    }
+  }
+
   /// Throws the refusal of the adoption, which would otherwise follow as a second one.
   private static List<DomainAdoption> preview(
       Session session, List<String> vms, List<String> exclude, ApiException refusal) {
@@ -103,8 +123,8 @@ final class AdoptOption {
   }
 
   private static boolean hasNoDiskInPool(Session session, String vm) {
-    return session.call(VmOperations.SHOW, new VmRequest(vm)).vm().disks().stream()
-        .allMatch(disk -> disk.disk() == null);
+    Vm known = session.call(VmOperations.SHOW, new VmRequest(vm)).vm();
+ return Boolean.TRUE.equals(known.direct()) || known.disks().stream().allMatch(disk -> disk.disk() == null);
   }
 
   private ApiException withCommand(ApiException refusal) {

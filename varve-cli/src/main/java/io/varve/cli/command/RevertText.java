@@ -21,7 +21,9 @@ import picocli.CommandLine.Option;
 
 /// Describes what a revert does with the state that it replaces.
 final class RevertText {
-  private RevertText() {}
+  static final String RESTARTS = "A running guest is powered off, and started afterwards. ";
+
+ private RevertText() {}
 
   /// A line for each original image.
   ///
@@ -49,12 +51,10 @@ final class RevertText {
       String vm,
       String snapshot,
       List<OriginalImage> images,
-      List<DefinitionChange> changes)
-      throws IOException {
+      List<DefinitionChange> changes, boolean restart) throws IOException {
     images(images, false).forEach(session::note);
     VmText.plannedChanges(changes).forEach(session::note);
-    return session.confirmed(
-        "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now is saved first."
+    return session.confirmed((restart ? RESTARTS : "") + "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now is saved first."
             .formatted(
                 snapshot,
                 vm,

@@ -43,9 +43,9 @@ import picocli.CommandLine.Parameters;
     },
     footer = {
       "  varve vm restore repo::usb/shop --pool main --pool-dir /srv/varve --as copy",
-      "  varve vm restore repo::usb/shop --to-original",
+      "  varve vm restore repo::usb/shop --replace",
       "  varve vm restore repo::usb --all --pool main --to-original --start --take-over",
-      "  varve vm restore repo::usb/shop@monday --replace --start",
+      "  varve vm restore repo::usb/shop@monday --replace --restart",
       "  varve vm restore varve@nas:vault/shop --pool main --pool-dir /srv/varve --live",
       "  varve vm restore repo::usb --all --pool main --before 3d --replace",
       "  varve vm restore repo::usb --all --drill --pool main",
@@ -53,7 +53,7 @@ import picocli.CommandLine.Parameters;
     })
 @OptionGroup(
     title = "Common options",
-    options = {"--pool", "--as", "--to-original", "--replace", "--all", "--start", "--dry-run"})
+    options = {"--pool", "--as", "--replace", "--all", "--start", "--dry-run"})
 @OptionGroup(
     title = "Sources",
     options = {"--as-of"},
@@ -63,12 +63,8 @@ import picocli.CommandLine.Parameters;
             + " key must be allowed to run 'varve copy serve'.")
 @OptionGroup(
     title = "Restore over an existing VM",
-    text =
-        "The VM must be off. --to-original keeps the paths, formats and owners of its images,"
-            + " creates lost ones, and first saves those that exist as @before-restore. On a new"
-            + " host, it also needs a --pool, where Varve records the VM. With --replace, the VM"
-            + " keeps its identity, definition and protection, and what is readable stays as a"
-            + " snapshot.")
+ options = {"--restart", "--to-original"},
+ text = "With --replace, the VM keeps its identity and its protection, and what is readable is saved first. Disks that were left in place keep their paths, formats and owners, and lost ones are created. A running VM needs --restart.")
 @OptionGroup(
     title = "Restore a host, with --all",
     options = {"--take-over", "--before", "--except", "--from-host", "--attach", "--accept"},
@@ -118,7 +114,7 @@ final class VmRestore extends Action {
       names = "--pool",
       paramLabel = "POOL",
       description =
-          "the pool to restore to; optional with --replace, --to-original, --resume and --abort")
+          "the pool to restore to; optional with --replace, --resume and --abort")
   @Nullable String pool;
 
   @Option(
@@ -148,13 +144,13 @@ final class VmRestore extends Action {
           "update the disks that the VM had on this host, and keep their state as a snapshot")
   boolean failback;
 
-  @Option(names = "--replace", description = "restore over the VM, if its disks are in pools")
+  @Option(names = "--replace", description = "restore over the VM, wherever its disks are")
   boolean replace;
 
-  @Option(
-      names = "--to-original",
-      description =
-          "restore over the VM's images, if it is protected with --direct or --leave-disks")
+  @Option(names = "--restart", description = "power a running guest off, and start it afterwards")
+  boolean restart;
+
+  @Option(names = "--to-original", description = "like --replace; on a new host, disks that were left in place return to their paths")
   boolean toOriginal;
 
   @Option(
@@ -226,10 +222,7 @@ final class VmRestore extends Action {
     if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
         || (pool == null ? source != null && !replace && !toOriginal : list)
         || (source == null
-            && (dryRun
-                || replace
-                || toOriginal
-                || allowDamage
+            && (dryRun || replace || toOriginal || restart || allowDamage
                 || asOf.text != null
                 || !exclude.isEmpty()
                 || !networks.isEmpty()))) {
@@ -243,9 +236,7 @@ final class VmRestore extends Action {
     }
     long began = System.nanoTime();
     session.onEvent(event -> announce(session, event, began));
-    if (source != null && toOriginal) {
-      toOriginal(session, source);
-    } else if (source != null && replace) {
+    if (source != null && (replace || toOriginal)) {
       replace(session, source);
     } else if (source != null && pool != null) {
       createPool(session, pool);
@@ -267,7 +258,7 @@ final class VmRestore extends Action {
           session.call(RestoreOperations.ABORT, new RestoreRequest(abort, pool)),
           "vm %s: kept, without the snapshots that were not copied yet".formatted(abort));
     } else if (session.confirmed(
-        "Deletes the domain and the disks of the unfinished restore of %s, with everything its guest has written. After --replace or --to-original, the VM and its disks stay."
+        "Deletes the domain and the disks of the unfinished restore of %s, with everything its guest has written. After --replace, the VM and its disks stay."
             .formatted(abort))) {
       session.answer(
           session.call(RestoreOperations.ABORT, new RestoreRequest(abort, pool)),
@@ -288,35 +279,27 @@ final class VmRestore extends Action {
   }
 
   private void replace(Session session, String from) throws IOException {
-    if (directory != null) {
-      throw new UsageException("--replace restores into the VM's own pools", "omit --pool-dir");
+    if (directory != null && !toOriginal) {
+      throw new UsageException("--replace restores to where the VM has its disks", "omit --pool-dir");
     }
-    if (!dryRun && session.asks()) {
-      RestoredVm plan = session.call(RestoreOperations.RESTORE, request(session, from, true));
-      if (!session.confirmed(
-          "Replaces VM %s with @%s of %s. What is readable now stays as a snapshot."
-              .formatted(plan.name(), plan.snapshot(), Times.precise(session, plan.taken())))) {
-        return;
-      }
+    if (pool != null) {
+      createPool(session, pool);
+    }
+    if (!dryRun && session.asks() && !confirms(session, session.call(RestoreOperations.RESTORE, request(session, from, true)))) {
+      return;
     }
     long began = System.nanoTime();
     session.onEvent(event -> announce(session, event, began));
     report(session, session.call(RestoreOperations.RESTORE, request(session, from, dryRun)), began);
   }
 
-  private void toOriginal(Session session, String from) throws IOException {
-    if (pool != null) {
-      createPool(session, pool);
+  private boolean confirms(Session session, RestoredVm plan) throws IOException {
+    if (!plan.images().isEmpty()) {
+      return RevertText.confirmImages(session, plan.name(), plan.snapshot(), plan.images(), plan.changes(), restart);
     }
-    if (!dryRun && session.asks()) {
-      RestoredVm plan = session.call(RestoreOperations.RESTORE, request(session, from, true));
-      if (!RevertText.confirmImages(
-          session, plan.name(), plan.snapshot(), plan.images(), plan.changes())) {
-        return;
-      }
-    }
-    long began = System.nanoTime();
-    report(session, session.call(RestoreOperations.RESTORE, request(session, from, dryRun)), began);
+    return session.confirmed(
+        "%sReplaces VM %s with @%s of %s. What is readable now stays as a snapshot."
+            .formatted(restart ? RevertText.RESTARTS : "", plan.name(), plan.snapshot(), Times.precise(session, plan.taken())));
   }
 
   private RestoreVm request(Session session, String from, boolean preview) {
@@ -338,9 +321,7 @@ final class VmRestore extends Action {
         .network(networks)
         .failback(failback)
         .asOf(asOf.time(session))
-        .replace(replace)
-        .toOriginal(toOriginal)
-        .build();
+        .replace(replace).toOriginal(toOriginal).restart(restart).build();
   }
 
   private void restoreAll(Session session) throws IOException {
@@ -348,7 +329,7 @@ final class VmRestore extends Action {
         || source == null
         || pool == null
         || Stream.of(name, resume, abort).anyMatch(Objects::nonNull)
-        || Stream.of(live, disksOnly, failback, list, !exclude.isEmpty()).anyMatch(it -> it)) {
+        || Stream.of(live, restart, disksOnly, failback, list, !exclude.isEmpty()).anyMatch(it -> it)) {
       throw new UsageException(
           "the restore of a host needs a source, --all and --pool, and no option for a single VM",
           "write: varve vm restore repo::NAME --all --pool POOL");
@@ -415,10 +396,7 @@ final class VmRestore extends Action {
     for (RestoredDisk disk : vm.disks()) {
       table.row(
           Objects.requireNonNullElse(disk.device(), "-"),
-          disk.disk(),
-          session.size(disk.sizeBytes()));
-    }
-    lines.addAll(session.table(table, "  "));
+          disk.disk(), session.size(disk.sizeBytes())); } lines.addAll(vm.images().isEmpty() ? session.table(table, "  ") : List.of());
     lines.addAll(RevertText.images(vm.images(), !dryRun));
     List<String> extras = new ArrayList<>(List.of(Count.of(vm.snapshots().size(), "snapshot")));
     if (vm.files().stream().anyMatch(file -> file.startsWith("uefi"))) {
@@ -437,7 +415,7 @@ final class VmRestore extends Action {
     }
     lines.addAll(WithheldText.advice(vm.name(), vm.changes(), !dryRun));
     String address = WithheldText.lacksProtection(vm.changes()) ? null : vm.address();
-    if (address != null && source != null && !dryRun && !live && !start) {
+    if (address != null && source != null && !dryRun && !live && !start && !restart) {
       lines.add("  start it: " + VmAddresses.virsh(address, "start"));
     }
     session.answer(vm, lines);

@@ -183,7 +183,7 @@ final class VmText {
   static Table disks(Vm vm) {
     Table table = new Table(Column.left("DEVICE"), Column.left("DISK"), Column.left("FILE"));
     for (VmDisk disk : vm.disks()) {
-      table.row(or(disk.device(), "-"), or(disk.disk(), "-"), disk.file());
+      table.row(or(disk.device(), "-"), vm.direct() == null ? or(disk.disk(), "-") : "-", disk.file());
     }
     for (ExcludedDisk disk : vm.excluded()) {
       if (vm.disks().stream().noneMatch(listed -> Objects.equals(listed.device(), disk.device()))) {
@@ -286,7 +286,7 @@ final class VmText {
             "-",
             "-",
             "-",
-            mirrored ? "vm restore --to-original" : "vm revert");
+            "vm revert");
         places.add(stored);
       }
     }
@@ -395,7 +395,7 @@ final class VmText {
 
   private static String way(VmDetails details, VmSnapshot state) {
     if (Boolean.TRUE.equals(details.vm().mirrored())) {
-      return "vm revert --to-original";
+      return "vm revert";
     }
     // The revert to a compute snapshot itself restores the memory.
     boolean resumable =

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.file;
 
+import java.nio.file.AtomicMoveNotSupportedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.StandardCopyOption;
+import java.util.UUID;
+
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.ffi.Errno;
@@ -49,6 +54,22 @@ public final class MountPoints {
     } catch (IOException _) {
       // This only chooses between two messages about a missing drive.
       return false;
+    }
+  }
+
+  /// True if a hard link can connect two directories, which it cannot across two bind mounts of one
+  /// file system. `rename` compares the mounts before it looks for the file, so a missing file shows
+  /// that without changing anything.
+  public static boolean isSameMount(Path one, Path other) throws IOException {
+    if (!Files.getAttribute(one, "unix:dev").equals(Files.getAttribute(other, "unix:dev"))) {
+      return false;
+    }
+    String missing = "." + UUID.randomUUID();
+    try {
+      Files.move(one.resolve(missing), other.resolve(missing), StandardCopyOption.ATOMIC_MOVE);
+      return true;
+    } catch (FileSystemException e) {
+      return !(e instanceof AtomicMoveNotSupportedException);
     }
   }
 

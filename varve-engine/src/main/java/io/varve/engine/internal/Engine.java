@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal;
 
+import java.util.Optional;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.view.ReleaseSpec;
+
 import io.varve.engine.Clones;
 import io.varve.engine.Copies;
 import io.varve.engine.Diffs;
@@ -183,6 +187,11 @@ public final class Engine implements Varve, Internals {
   }
 
   @Override
+  public Optional<Path> unknownPoolOf(Path file) {
+    return Problems.guard(() -> PoolDirectory.unknownAround(file, store.context.read(tx -> tx.pools())));
+  }
+
+  @Override
   public Pools pools() {
     return admin.pools;
   }
@@ -295,6 +304,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public Relocation previewAdoption(VmAdoptSpec spec, Path parent) {
     return vm.relocations().previewAdoption(spec, parent);
+  }
+
+  @Override
+  public Relocation release(ReleaseSpec spec, boolean dryRun) {
+    return vm.relocations().release(spec, dryRun);
   }
 
   @Override

@@ -55,6 +55,8 @@ public interface Restores {
   /// @param networks the new names of the VM's networks and bridges, by their old ones
   /// @param sharedNetworks `networks` is for several VMs, so this one need not have them all
   /// @param planned in a dry run of several VMs, what precedes this one; its preview adds to it
+  /// @param willStop in a preview: the caller powers the VM off before the restore
+  /// @param keepAs begins the name of the saved state of original images; null for the default
   record Spec(
       String source,
       String vm,
@@ -71,7 +73,7 @@ public interface Restores {
       Target target,
       Map<String, String> networks,
       boolean sharedNetworks,
-      @Nullable PlannedRestores planned) {
+      @Nullable PlannedRestores planned, boolean willStop, @Nullable String keepAs) {
     /// Starts a request that restores the latest snapshot into new disks, and defines the VM.
     public static Builder of(String source, String vm, String pool) {
       return new Builder(
@@ -89,9 +91,7 @@ public interface Restores {
               List.of(),
               false,
               Target.NEW_DISKS,
-              Map.of(),
-              false,
-              null));
+              Map.of(), false, null, false, null));
     }
 
     public boolean replace() {
@@ -120,6 +120,8 @@ public interface Restores {
       private Map<String, String> networks;
       private boolean sharedNetworks;
       private @Nullable PlannedRestores planned;
+ private boolean willStop;
+ private @Nullable String keepAs;
 
       private Builder(Spec from) {
         source = from.source;
@@ -137,7 +139,7 @@ public interface Restores {
         target = from.target;
         networks = from.networks;
         sharedNetworks = from.sharedNetworks;
-        planned = from.planned;
+        planned = from.planned; willStop = from.willStop; keepAs = from.keepAs;
       }
 
       public Builder source(String value) {
@@ -215,6 +217,16 @@ public interface Restores {
         return this;
       }
 
+      public Builder willStop(boolean value) {
+        willStop = value;
+        return this;
+      }
+
+      public Builder keepAs(@Nullable String value) {
+        keepAs = value;
+        return this;
+      }
+
       public Spec build() {
         return new Spec(
             source,
@@ -231,8 +243,7 @@ public interface Restores {
             allowDamage,
             target,
             networks,
-            sharedNetworks,
-            planned);
+            sharedNetworks, planned, willStop, keepAs);
       }
     }
   }

@@ -34,6 +34,7 @@ public interface BackupTarget {
   /// @param history all of its snapshots; any of them can be the base of the changes
   /// @param family the id that it shares with its fast clones and its original
   /// @param isClone it is backed by a snapshot of another disk
+  /// @param predecessors the IDs of the disks whose backups it continues
   record Disk(
       String name,
       String address,
@@ -41,8 +42,7 @@ public interface BackupTarget {
       long generation,
       ReplicaSnapshot snapshot,
       List<ReplicaSnapshot> history,
-      UUID family,
-      boolean isClone) {}
+      UUID family, boolean isClone, List<UUID> predecessors) {}
 
   /// @param isNew false if the target already had this backup
   /// @param bytes that were uploaded, by [Disk#name]

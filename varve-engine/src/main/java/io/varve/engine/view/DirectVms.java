@@ -47,7 +47,7 @@ public interface DirectVms {
     /// The permanent id of the VM.
     UUID id();
 
-    /// The generation of each disk, by its id.
+    /// The generation of each disk, by its id and by those of its predecessors.
     Map<UUID, Long> generations();
 
     /// The drives that the backups lack, a sentence each.

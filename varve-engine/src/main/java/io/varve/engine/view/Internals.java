@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import java.util.Optional;
+
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.file.HangGuard;
@@ -91,6 +93,12 @@ public interface Internals {
 
   /// The dry run of an adoption into a pool that would be created in the directory `parent`.
   Relocation previewAdoption(VmAdoptSpec spec, Path parent);
+
+  /// The directory of the pool that has this layer, unless the file is none or the home has that pool.
+  Optional<Path> unknownPoolOf(Path file);
+
+  /// A disk whose file is moved has no bytes to copy.
+  Relocation release(ReleaseSpec spec, boolean dryRun);
 
   /// The free bytes on the file system of a directory, without the reserve.
   long usableSpace(Path folder);

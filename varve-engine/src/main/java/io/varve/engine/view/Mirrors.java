@@ -94,7 +94,7 @@ public interface Mirrors {
   ///
   /// @param vm its registered name, or null
   /// @param inPools a virtual pool has one of its disks
-  /// @param drill it was restored beside its original
+  
   /// @param manager the tool that appears to own it, such as `Vagrant`, or null
   /// @param formerUuids those of the last domains whose history it continues
   record Domain(
@@ -105,7 +105,7 @@ public interface Mirrors {
       boolean persistent,
       boolean hasDisks,
       boolean inPools,
-      boolean drill,
+      
       @Nullable String manager,
       List<String> formerUuids) {}
 
@@ -151,6 +151,13 @@ public interface Mirrors {
 
   /// Empty unless the VM is registered and has mirrors.
   Optional<Settings> settings(String vm);
+
+  default DiskPlacement placement(String vm) {
+    return DiskPlacement.of(settings(vm).orElse(null));
+  }
+
+  /// Whether the direct backups of a VM used bitmaps before its adoption; empty if it had none.
+  Optional<Boolean> bitmapsBeforeAdoption(String vm);
 
   /// Which disks of a pool are copies.
   ///

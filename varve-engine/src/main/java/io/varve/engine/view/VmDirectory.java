@@ -32,6 +32,22 @@ public interface VmDirectory {
   /// The permanent id of a VM; empty until it has a disk in a pool.
   Optional<UUID> id(String vm);
 
+  /// The backups that a repository has of a domain.
+  ///
+  /// @param vm the id under which they are stored
+  /// @param disks the ids of the disks in the newest one, by device
+  /// @param generation that of the newest one
+  record History(UUID vm, Map<String, UUID> disks, long generation) {}
+
+  /// True if a VM of this home or of its pools has the id.
+  boolean isTaken(UUID id);
+
+  /// Makes a VM without destinations or boot tests continue these backups. The home that wrote them
+  /// can no longer add to them once this one has.
+  ///
+  /// @param disks the addresses of its disks, by device
+  void continueHistory(String vm, Map<String, String> disks, History history);
+
   /// A libvirt domain, as it was when it was last reached.
   ///
   /// @param uuid null if it has not been recorded yet

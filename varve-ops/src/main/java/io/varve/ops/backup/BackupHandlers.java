@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.backup;
 
+import java.util.function.Function;
+import io.varve.engine.NotFoundException;
+import java.util.stream.Stream;
+
 import io.varve.api.ApiException;
 import io.varve.api.backup.BackupListing;
 import io.varve.api.backup.BackupOperations;
@@ -170,11 +174,34 @@ public final class BackupHandlers {
 
   private static StoredBackup delete(DeleteBackup request, OperationContext context)
       throws IOException {
-    Destination place = Destinations.ofRepository(request.repository());
+        return delete(request.repository(), list -> list.select(request.name(), request.snapshot()), context);
+  }
+
+  /// Deletes the backup of a VM's state.
+  public static void deleteState(String repository, UUID state, OperationContext context)
+      throws IOException {
+    delete(
+        repository,
+        list ->
+            list.backups().stream()
+                .filter(each -> Stream.ofNullable(each.manifest().state()).anyMatch(it -> it.id().equals(state)))
+                .max(Backup.ORDER)
+                .orElseThrow(() ->
+                    new NotFoundException(
+                        ProblemCode.SNAPSHOT_NOT_FOUND,
+                        "the backup in '%s' has just been deleted".formatted(repository),
+                        "Repeat the command.")),
+        context);
+  }
+
+  private static StoredBackup delete(
+      String name, Function<BackupList, Backup> selection, OperationContext context)
+      throws IOException {
+    Destination place = Destinations.ofRepository(name);
     Repositories.Entry entry = RepositoryAccess.writable(context, place.name());
     try (Repository repository = RepositoryAccess.open(context, entry)) {
       BackupList list = repository.list();
-      Backup backup = list.select(request.name(), request.snapshot());
+      Backup backup = selection.apply(list);
       repository.delete(backup);
       if (!backup.isSaved() && list.of(backup.manifest().source()).getLast().equals(backup)) {
         recordLoss(backup, place.toString(), context);

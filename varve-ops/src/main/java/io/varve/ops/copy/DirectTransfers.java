@@ -64,12 +64,7 @@ public final class DirectTransfers {
   static Map<String, String> vmsByDisk(OperationContext context) {
     Map<String, String> all = new HashMap<>();
     for (VmDirectory.Listing vm : context.internals().vmDirectory().list()) {
-      if (context
-          .internals()
-          .mirrors()
-          .settings(vm.name())
-          .filter(Mirrors.Settings::direct)
-          .isPresent()) {
+      if (!context.internals().mirrors().placement(vm.name()).hasLocalStates()) {
         vm.disks().forEach(disk -> all.put(disk, vm.name()));
       }
     }

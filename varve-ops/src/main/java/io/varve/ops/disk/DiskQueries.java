@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.disk;
 
+import java.util.ArrayList;
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.disk.DeletedDisk;
 import io.varve.api.disk.DeletedDiskList;
 import io.varve.api.disk.DiskAttachment;
@@ -40,9 +43,11 @@ public final class DiskQueries {
   private DiskQueries() {}
 
   static DiskList list(ListDisks request, OperationContext context) {
-    Page<DiskView> page =
-        Page.of(
-            matching(context.varve(), request.pool(), request.match()),
+    List<DiskView> all = new ArrayList<>(matching(context.varve(), request.pool(), request.match()));
+    if (request.pool() == null && RecordsPool.isHidden(RecordsPool.NAME, context)) {
+      all.removeIf(disk -> disk.pool().equals(RecordsPool.NAME));
+    }
+    Page<DiskView> page = Page.of(all,
             request.limit(),
             request.offset());
     Accounts accounts = new Accounts(context);

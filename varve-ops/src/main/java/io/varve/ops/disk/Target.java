@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.disk;
 
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.ApiException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
@@ -14,12 +16,13 @@ import org.jspecify.annotations.Nullable;
 
 /// The pool and the name of a new disk. If there is only one pool, a request need not name it.
 public record Target(String pool, String name) {
-  private static Target choose(Varve varve, @Nullable String pool, String name) {
+  private static Target choose(OperationContext context, @Nullable String pool, String name) {
     DiskAddress address = Addresses.disk(pool, name);
     if (pool != null) {
-      return new Target(pool, address.disk());
+      RecordsPool.requireOther(pool, context);
+ return new Target(pool, address.disk());
     }
-    List<String> pools = Internals.of(varve).poolNames();
+    List<String> pools = RecordsPool.others(context);
     if (pools.size() == 1) {
       return new Target(pools.getFirst(), name);
     }
@@ -36,7 +39,7 @@ public record Target(String pool, String name) {
 
   /// @throws ApiException if `pool` is null and there is not exactly one pool
   public static Target of(OperationContext context, @Nullable String pool, String name) {
-    Target target = choose(context.varve(), pool, name);
+    Target target = choose(context, pool, name);
     context.concerns(target.pool());
     if (pool == null) {
       new BackupPoolGuard(context).checkDisk(target.pool());
@@ -53,7 +56,7 @@ public record Target(String pool, String name) {
                 .filter(disk -> disk.name().equals(name))
                 .map(DiskView::pool)
                 .toList();
-    Target target = choose(context.varve(), pools.size() == 1 ? pools.getFirst() : pool, name);
+    Target target = choose(context, pools.size() == 1 ? pools.getFirst() : pool, name);
     context.concerns(target.pool());
     return target;
   }

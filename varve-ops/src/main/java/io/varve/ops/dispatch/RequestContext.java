@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.dispatch;
 
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.protection.ProtectionHandlers;
+import java.io.UncheckedIOException;
+
 import io.varve.api.ApiException;
 import io.varve.api.Channel;
 import io.varve.api.Observer;
@@ -173,6 +177,20 @@ final class RequestContext implements OperationContext, ProgressListener {
   @Override
   public @Nullable String hostSettings(VmView vm, String to, boolean followed) {
     return new SettingsCapture(this).of(vm, to, followed);
+  }
+
+  @Override
+  public boolean isRuleDestination(String vm, String to) {
+    try {
+      return new PolicyResolver(this).isRuleDestination(vm, to);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  public void replanProtection(String vm) throws IOException {
+    ProtectionHandlers.replan(vm, this);
   }
 
   @Override

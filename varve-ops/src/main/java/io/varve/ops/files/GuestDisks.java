@@ -85,7 +85,7 @@ final class GuestDisks implements Closeable {
   private @Nullable Destination repositoryOfDirect(String vm, String snapshot) throws IOException {
     Internals engine = context.internals();
     if (!Names.isValid(vm)
-        || engine.mirrors().settings(vm).filter(Mirrors.Settings::direct).isEmpty()
+        || engine.mirrors().placement(vm).hasLocalStates()
         || engine.directVms().leftovers(vm).snapshots().stream()
             .anyMatch(each -> each.name().equals(snapshot))) {
       return null;

@@ -253,7 +253,7 @@ record DestinationChecks(
   }
 
   private boolean isDirect(String vm) {
-    return context.internals().mirrors().settings(vm).filter(Mirrors.Settings::direct).isPresent();
+    return !context.internals().mirrors().placement(vm).hasLocalStates();
   }
 
   private static boolean isAutomatic(CopyView copy) {

@@ -100,7 +100,7 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
         && inventory.disksOf(vm).stream()
             .flatMap(disk -> inventory.replicasOf(disk).stream())
             .noneMatch(CopyView::following)
-        && context.internals().mirrors().settings(vm).filter(Mirrors.Settings::direct).isPresent()
+        && !context.internals().mirrors().placement(vm).hasLocalStates()
         && context.internals().vmDirectory().destinations(vm).isEmpty()
         && inventory.differences().stream()
             .noneMatch(each -> vm.equals(each.vm()) && each.stopsProtection());

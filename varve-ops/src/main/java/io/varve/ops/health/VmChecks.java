@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.engine.view.DiskPlacement;
+
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.export.ExportOperations;
 import io.varve.api.protection.ProtectionOperations;
@@ -327,7 +329,7 @@ final class VmChecks {
     List<String> devices = disks.stream().map(ExcludedDisk::device).toList();
     boolean one = disks.size() == 1;
     Optional<Mirrors.Settings> mirrors = context.internals().mirrors().settings(vm.name());
-    boolean direct = mirrors.filter(Mirrors.Settings::direct).isPresent();
+    boolean direct = !DiskPlacement.of(mirrors.orElse(null)).hasLocalStates();
     String named =
         (one ? "disk " : "disks ")
             + Findings.some(disks.stream().map(ExcludedDisk::label).toList());

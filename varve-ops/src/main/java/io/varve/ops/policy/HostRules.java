@@ -34,30 +34,28 @@ public final class HostRules {
   /// @param rule the [#version] that needs no more work for it, or null
   /// @param vm the id of its VM, if it has one
   /// @param ended the user has ended its protection
-  /// @param own the settings that the VM overrides
+  
   /// @param applied the settings that it had afterwards, which show a change by another command,
   ///   such as `schedule set`; null during a change
-  /// @param summary only in a record of 0.2.0, in place of `own` and `applied`
+  /// @param summary only in a record of 0.2.0, in place of `overrides` and `applied`
   public record Member(
       @Nullable String rule,
       @Nullable UUID vm,
-      boolean ended,
-      Set<Setting<?>> own,
-      @Nullable Policy applied,
+      boolean ended, Overrides overrides, @Nullable Policy applied,
       @Nullable String summary) {}
 
   /// The file of a [Member].
   ///
   /// @param settings the summary, which is read only in format 0
   /// @param format 0 in a record of 0.2.0
+  /// @param added null up to 0.4.0
   record StoredMember(
       @Nullable String rule,
       @Nullable String settings,
       int format,
       @Nullable UUID vm,
       boolean ended,
-      List<String> own,
-      @Nullable Map<String, List<String>> applied) {}
+      List<String> own, @Nullable Map<String, List<String>> applied, @Nullable Map<String, List<String>> added) {}
 
   private static final String SYSTEM = "qemu:///system";
 
@@ -166,14 +164,16 @@ public final class HostRules {
         applied != null && applied.containsKey(Setting.DIRECT.word())
             ? stored.own
             : Setting.withLaterOverrides(stored.own);
-    return new Member(
-        stored.rule,
-        stored.vm,
-        stored.ended,
-        Setting.INHERITABLE.stream()
-            .filter(each -> own.contains(each.word()))
-            .collect(Collectors.toSet()),
-        applied == null ? null : Policy.parse(applied, SettingOrigin.RULE),
+    Overrides overrides = Overrides.NONE;
+    for (Setting<?> setting : Setting.INHERITABLE) {
+      List<String> added = stored.added == null ? null : stored.added.get(setting.word());
+      if (added != null) {
+        overrides = overrides.with(setting, Policy.DEFAULT.withParsed(setting, added, SettingOrigin.VM));
+      } else if (own.contains(setting.word())) {
+        overrides = overrides.replacing(setting);
+      }
+    }
+    return new Member(stored.rule, stored.vm, stored.ended, overrides, applied == null ? null : Policy.parse(applied, SettingOrigin.RULE),
         stored.format == 0 ? stored.settings : null);
   }
 
@@ -194,15 +194,18 @@ public final class HostRules {
     if (policy != null) {
       Setting.INHERITABLE.forEach(each -> applied.put(each.word(), policy.values(each)));
     }
-    StoredMember stored =
-        new StoredMember(
+    Map<String, List<String>> added = new TreeMap<>();
+    Overrides.ADDITIVE.stream()
+        .filter(member.overrides::adds)
+        .forEach(each -> added.put(each.word(), member.overrides.added().values(each)));
+    StoredMember stored = new StoredMember(
             member.rule,
             null,
             1,
             member.vm,
             member.ended,
-            Setting.INHERITABLE.stream().filter(member.own::contains).map(Setting::word).toList(),
-            policy == null ? null : applied);
+            Setting.INHERITABLE.stream().filter(member.overrides.own()::contains).map(Setting::word).toList(),
+            policy == null ? null : applied, added);
     if (read(members, domain, StoredMember.class).filter(stored::equals).isEmpty()) {
       members.write(domain, ApiJson.compact(stored));
     }

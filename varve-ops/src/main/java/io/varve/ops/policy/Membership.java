@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
 /// How the rule for all domains applies to one domain.
 ///
 /// @param domain its UUID
-/// @param own the settings that its VM overrides
+
 /// @param ended the user has ended its protection, so the rule does not set it up again
 public record Membership(
-    HostRules store, ProtectHost rule, String domain, Set<Setting<?>> own, boolean ended) {
+    HostRules store, ProtectHost rule, String domain, Overrides overrides, boolean ended) {
   /// @param found needed only if the domain may continue the history of another
   static Membership of(
       HostRules store,
@@ -36,34 +36,67 @@ public record Membership(
     }
     boolean ended =
         records.isUnprotected() && member != null && (member.ended() || member.summary() != null);
-    return new Membership(store, rule, domain, own(member, records, rule), ended);
+    return new Membership(store, rule, domain, overrides(member, records, rule), ended);
   }
 
-  private static Set<Setting<?>> own(
+  private static Overrides overrides(
       HostRules.@Nullable Member member, ProtectionRecords records, ProtectHost rule) {
-    Set<Setting<?>> own = new HashSet<>();
     if (records.isUnprotected()) {
       // After a release or a restore, the overrides have ended with the protection.
-      return own;
+      return Overrides.NONE;
     }
-    if (member == null
-        || (records.schedule() == null && !records.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty())
-        || (member.summary() != null && !member.summary().equals(summary(records)))) {
-      return Set.copyOf(Setting.INHERITABLE);
-    }
-    own.addAll(member.own());
     Policy actual = records.policy(SettingOrigin.VM);
-    Policy applied = member.applied();
-    if (applied != null) {
-      Setting.INHERITABLE.stream()
-          .filter(each -> each.appliesIn(actual) && !actual.agrees(applied, each))
-          .forEach(own::add);
-    } else if (!rule.plainMirror()
-        && actual.get(Setting.PLAIN_MIRROR)
-        && member.summary() != null) {
-      own.add(Setting.PLAIN_MIRROR);
+    if ((records.schedule() == null && !records.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty())
+        || (member != null && member.ended())
+        || (member != null && member.summary() != null && !member.summary().equals(summary(records)))) {
+      return Overrides.ALL;
     }
-    return own;
+    if (member == null) {
+      return Overrides.of(actual);
+    }
+    Policy inherited = RequestSettings.of(rule);
+    Overrides overrides = member.overrides();
+    Policy applied = member.applied();
+    for (Setting<?> setting : Setting.INHERITABLE) {
+      if (applied != null && setting.appliesIn(actual) && !actual.agrees(applied, setting)) {
+        overrides = changed(overrides, setting, actual, applied, inherited);
+      }
+      if (overrides.own().contains(setting)
+          && !overrides.adds(setting)
+          && Overrides.covers(actual, setting, inherited)) {
+        overrides = overrides.with(setting, actual);
+      }
+    }
+    return member.summary() != null && !rule.plainMirror() && actual.get(Setting.PLAIN_MIRROR)
+        ? overrides.replacing(Setting.PLAIN_MIRROR)
+        : overrides;
+  }
+
+  /// Takes in a setting that another command has changed, such as `schedule set`.
+  private static Overrides changed(
+      Overrides overrides, Setting<?> setting, Policy actual, Policy applied, Policy rule) {
+    if (actual.agrees(rule, setting) && !overrides.own().contains(setting)) {
+      return overrides;
+    }
+    if (setting != Setting.TO) {
+      return overrides.with(setting, actual);
+    }
+    Set<String> now = actual.get(Setting.TO);
+    Set<String> ofRule = rule.get(Setting.TO);
+    if (applied.get(Setting.TO).stream().anyMatch(to -> ofRule.contains(to) && !now.contains(to))) {
+      return overrides.replacing(setting);
+    }
+    Set<String> own =
+        Setting.ordered(
+            now.stream().filter(to -> !ofRule.contains(to) || overrides.added().get(Setting.TO).contains(to)));
+    return overrides.own().contains(setting) && !overrides.adds(setting)
+        ? overrides
+        : overrides.with(setting, actual.with(Setting.TO, own, SettingOrigin.VM));
+  }
+
+  /// The settings that the VM has itself.
+  public Set<Setting<?>> own() {
+    return overrides.own();
   }
 
   /// The text in which 0.2.0 stored the settings that the rule had left.
@@ -91,17 +124,17 @@ public record Membership(
   /// True if the rule has nothing to set: the VM overrides everything, or has no schedule.
   public boolean isIndependent(Policy policy) {
     return ended
-        || own.containsAll(Setting.INHERITABLE)
-        || (own.contains(Setting.KEEP) && policy.isDefault(Setting.KEEP));
+        || (own().containsAll(Setting.INHERITABLE) && Overrides.ADDITIVE.stream().noneMatch(overrides::adds))
+        || (own().contains(Setting.KEEP) && !overrides.adds(Setting.KEEP) && policy.isDefault(Setting.KEEP));
   }
 
-  public Membership withOwn(Set<Setting<?>> changed) {
+  public Membership with(Overrides changed) {
     return new Membership(store, rule, domain, changed, false);
   }
 
   /// Records the overrides before the settings change, so that a kill cannot confuse the two.
   public void begin(@Nullable UUID vm) throws IOException {
-    store.record(domain, new HostRules.Member(null, vm, false, own, null, null));
+    store.record(domain, new HostRules.Member(null, vm, false, overrides, null, null));
   }
 
   /// @param complete false if upkeep has to apply the rule again
@@ -112,7 +145,7 @@ public record Membership(
             complete ? HostRules.version(rule) : null,
             vm,
             ended,
-            ended ? Set.copyOf(Setting.INHERITABLE) : own,
+            ended ? Overrides.ALL : overrides,
             actual,
             null));
   }

@@ -41,6 +41,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Reads the [Policy] of a VM from its records and from the rule for all domains.
 public record PolicyResolver(OperationContext context) {
+  /// The [#obstacle] that ends with the registration of a domain.
+  public static final String UNREGISTERED = "it has disks in a pool, and is not registered";
+
+  /// The [#obstacle] of a domain whose disks are not where its VM has them.
+  static final String UNDECIDED = "its disks need a decision; see varve vm protect --help";
+
   /// @param vm null for a domain that is not registered
   /// @param policy what `vm protect` can change; see [#effective]
   /// @param membership null unless a rule applies
@@ -213,6 +219,15 @@ public record PolicyResolver(OperationContext context) {
         domain);
   }
 
+  /// See [OperationContext#isRuleDestination].
+  public boolean isRuleDestination(String vm, String to) throws IOException {
+    Membership membership =
+        HostRules.all(context.home()).stream().anyMatch(rule -> rule.to().contains(to))
+            ? of(vm, false).membership()
+            : null;
+    return membership != null && !membership.ended() && membership.rule().to().contains(to);
+  }
+
   /// The same subject, once its VM is known.
   public Resolved withVm(Resolved subject, String vm) {
     return resolved(vm, records(vm), subject.membership, subject.domain);
@@ -272,17 +287,16 @@ public record PolicyResolver(OperationContext context) {
     if (!domain.hasDisks() && !isDiskless(domain)) {
       return "has no writable disk";
     }
-    if (domain.drill()) {
-      return "a restored copy or a test";
-    }
     String vm = domain.vm();
+    if (vm == null && domain.inPools()) {
+      return UNREGISTERED;
+    }
     boolean owned =
         vm != null
             && mirrors().settings(vm).isEmpty()
             && !VmResults.disksInPools(context.internals().rollbacks().inspect(vm)).isEmpty();
     return owned == domain.inPools()
-        ? null
-        : "its disks need a decision; see varve vm protect --help";
+        ? null : UNDECIDED;
   }
 
   /// True if a domain has no disks, and its VM has not lost any.
@@ -370,7 +384,7 @@ public record PolicyResolver(OperationContext context) {
               ? Optional.of(guest.uuid())
               : id == null ? Optional.empty() : store.domainOf(id);
       if (domain.isPresent()) {
-        new Membership(store, rule, domain.get(), Set.of(), true).finish(id, Policy.DEFAULT, true);
+        new Membership(store, rule, domain.get(), Overrides.NONE, true).finish(id, Policy.DEFAULT, true);
       }
     }
   }

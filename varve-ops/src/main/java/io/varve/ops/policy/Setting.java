@@ -51,7 +51,7 @@ public final class Setting<T> {
       this(keep, Cadence.of(keep));
     }
 
-    private static Retention of(Schedule schedule) {
+    public static Retention of(Schedule schedule) {
       Keep keep = schedule.keep();
       return keep.isNone() ? new Retention(keep) : new Retention(keep, schedule.every());
     }

@@ -79,7 +79,7 @@ public final class PoolHandlers {
     NameFilter filter = new NameFilter(request.match());
     List<PoolView> pools =
         context.varve().pools().list().stream()
-            .filter(pool -> filter.matches(pool.name()))
+            .filter(pool -> filter.matches(pool.name()) && !RecordsPool.isHidden(pool.name(), context))
             .toList();
     CopyPlacement placement = new CopyPlacement(context, pools);
     return new PoolList(
@@ -106,6 +106,10 @@ public final class PoolHandlers {
                 ? QuorumProfile.QUORUM
                 : Enums.convert(request.profile(), QuorumProfile.class),
             !request.noExtendedL2());
+    if (RecordsPool.isHidden(spec.name(), context)) {
+      throw ApiException.usage(
+          "the name '%s' is reserved for direct backups".formatted(spec.name()), "choose another");
+    }
     Pools pools = context.varve().pools();
     List<PoolHost> hosts =
         request.shared()

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.pool;
 
+import io.varve.api.ApiException;
+import java.util.ArrayList;
+import io.varve.engine.view.Mirrors;
+
 import io.varve.api.Permission;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpec;
@@ -11,14 +15,15 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The pool that direct backups create in the home if there is none for their records.
+/// The pool that direct backups create in the home if there is none for their records. Users
+/// do not see it.
 public final class RecordsPool {
 
-  private static final String NAME = "records";
+  public static final String NAME = "records";
 
   private RecordsPool() {}
 
-  public static Path folder(OperationContext context) {
+  private static Path folder(OperationContext context) {
     return context.home().resolve(NAME);
   }
 
@@ -50,8 +55,37 @@ public final class RecordsPool {
     }
   }
 
-  /// The system drive is no place for the disks of a VM, unless the user says so.
-  public static boolean is(PoolView pool, OperationContext context) {
+  /// The names of the pools that can have disks.
+  public static List<String> others(OperationContext context) {
+    List<String> names = new ArrayList<>(context.internals().poolNames());
+    names.removeIf(name -> isHidden(name, context));
+    return names;
+  }
+
+  /// True for this pool, unless an earlier release has put a disk into it, or it needs attention.
+  public static boolean isHidden(String pool, OperationContext context) {
+    if (!pool.equals(NAME)
+        || context.internals().poolsWithoutSpace().stream()
+            .noneMatch(each -> is(each, context) && each.problem() == null)) {
+      return false;
+    }
+    Mirrors.Contents contents = context.internals().mirrors().contents(pool);
+    return contents.direct().size() == contents.disks();
+  }
+
+  /// It is on the system drive, and is lost with the home.
+  public static void requireOther(String pool, OperationContext context) {
+    if (isHidden(pool, context)) {
+      List<String> others = others(context);
+      throw ApiException.usage(
+          "'%s' is reserved for direct backups, and cannot have disks".formatted(pool),
+          others.isEmpty()
+              ? "create a pool: varve pool create main DIR"
+              : "name one of: " + String.join(", ", others));
+    }
+  }
+
+  static boolean is(PoolView pool, OperationContext context) {
     return pool.name().equals(NAME)
         && pool.path().equals(folder(context).toAbsolutePath().normalize());
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.engine.view.DiskPlacement;
+
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
@@ -66,7 +68,7 @@ final class DueSnapshot {
         throw ProtectionPlan.failure(failure.message(), failure.cure());
       }
     }
-    if (context.internals().mirrors().settings(name).filter(each -> !each.direct()).isPresent()) {
+    if (context.internals().mirrors().placement(name) == DiskPlacement.MIRRORED) {
       // Excluding a disk, or including it again, makes no scheduled snapshot due.
       VmView vm = context.internals().rollbacks().inspect(name);
       VmSnapshotView newest = vm.snapshots().isEmpty() ? null : vm.snapshots().getLast();

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import java.util.stream.Collectors;
+import io.varve.api.protection.ProtectHost;
+import io.varve.ops.policy.RuleCoverage;
+import io.varve.api.run.RunVm;
+import java.util.Set;
+
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.SendDisks;
@@ -96,7 +102,7 @@ final class ExtraBackup {
     return new ExtraBackup(context).run(rules);
   }
 
-  private HostBackup run(List<HostRule> rules) {
+  private HostBackup run(List<HostRule> rules) throws IOException {
     for (HostRule rule : rules) {
       Stream.concat(rule.covered().stream().map(VmPolicy::vm), rule.pending().stream())
           .forEach(vm -> run.expect(EventSubject.vm(vm)));
@@ -105,6 +111,9 @@ final class ExtraBackup {
     for (HostRule rule : rules) {
       rule.covered().forEach(policy -> attempt(policy.vm(), null, () -> backUp(policy)));
       rule.pending().forEach(domain -> attempt(domain, null, () -> protect(rule, domain)));
+    }
+    for (HostRule rule : rules) {
+      failLacking(new HostRules(context.home(), rule.libvirt()).rule().orElseThrow());
     }
     Run result = run.soFar().orElseThrow();
     // The tab or the terminal may be gone.
@@ -125,6 +134,20 @@ final class ExtraBackup {
         .forEach(context::warn);
     return new HostBackup(
         result.vms().stream().allMatch(vm -> vm.state().hasSucceeded()), result.id(), result.vms());
+  }
+
+  /// Fails the VMs that the rule covers, and that are not backed up as it demands.
+  private void failLacking(ProtectHost rule) throws IOException {
+    Set<String> failed =
+        run.soFar().orElseThrow().vms().stream()
+            .filter(vm -> !vm.state().hasSucceeded())
+            .map(RunVm::name)
+            .collect(Collectors.toSet());
+    for (RuleCoverage.Gap gap : new RuleCoverage(context, rule).gaps(new PolicyResolver(context).all())) {
+      if (!failed.contains(gap.name())) {
+        run.failed(EventSubject.vm(gap.name()), null, gap.problem(), "For the fix, run: varve status");
+      }
+    }
   }
 
   private void attempt(String vm, @Nullable String to, Step step) {

@@ -62,6 +62,9 @@ final class HostRuleEdit {
             ? stored.except()
             : request.except();
     String pool = request.pool() == null ? stored.pool() : request.pool();
+    if (request.pool() == null && pool != null && !policy.get(Setting.DIRECT) && RecordsPool.isHidden(pool, context)) {
+      pool = null;
+    }
     return RequestSettings.withSettings(
         ProtectHost.of()
             .libvirt(store.libvirt())

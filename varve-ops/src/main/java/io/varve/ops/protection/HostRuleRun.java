@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import java.util.HashMap;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.repository.RepositoryArchive;
+import io.varve.ops.policy.RuleCoverage;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.view.VmDirectory;
+
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
@@ -62,10 +69,12 @@ public final class HostRuleRun {
   private final Mirrors mirrors;
   private final PolicyResolver resolver;
   private final HostRules store;
+  private final RuleCoverage coverage;
   private final ProtectHost rule;
   private final boolean dryRun;
   private final boolean inUpkeep;
   private final SpaceForecast forecast;
+  private final StoredHistories histories;
 
   /// The request edits a stored rule, and names its retention at the destinations.
   private boolean namesRetention;
@@ -88,9 +97,11 @@ public final class HostRuleRun {
     this.resolver = new PolicyResolver(context);
     this.store = new HostRules(context.home(), rule.libvirt());
     this.rule = rule;
+ this.coverage = new RuleCoverage(context, rule);
     this.dryRun = dryRun;
     this.inUpkeep = inUpkeep;
     this.forecast = new SpaceForecast(context, dryRun);
+ this.histories = new StoredHistories(context);
   }
 
   static HostProtection protect(ProtectHost request, OperationContext context) throws IOException {
@@ -246,12 +257,7 @@ public final class HostRuleRun {
     if (!store.libvirt().matches("[^#]+://[^#]*")) {
       throw ApiException.usage("`libvirt` must be a URI", "write: `libvirt` qemu:///system");
     }
-    Map<String, String> sorted = new LinkedHashMap<>();
-    mirrors.domains(store.address("*")).entrySet().stream()
-        .filter(each -> !SelfTestNames.isDomain(HostRules.name(each.getValue())))
-        .sorted(Map.Entry.comparingByValue())
-        .forEach(each -> sorted.put(each.getKey(), each.getValue()));
-    return sorted;
+    return coverage.domains();
   }
 
   /// Empty if it has gone since it was listed.
@@ -317,7 +323,7 @@ public final class HostRuleRun {
   /// @param domains see [#domains]
   private HostProtection apply(Map<String, String> domains, List<String> except)
       throws IOException {
-    Set<UUID> scheduled = inUpkeep ? scheduledVms() : Set.of();
+    Map<UUID, Schedule> scheduled = inUpkeep ? scheduledVms() : Map.of();
     MirrorBudget budget =
         MirrorBudget.of(inUpkeep ? Map.of() : added(domains, except), rule, context);
     for (Map.Entry<String, String> each : budget.order(domains).entrySet()) {
@@ -330,8 +336,8 @@ public final class HostRuleRun {
           skipped.add(name + ": excepted");
         } else if (!inUpkeep || member == null || !isSettled(member, scheduled)) {
           Mirrors.Domain domain = domain(each.getKey(), each.getValue()).orElse(null);
-          if (domain != null) {
-            apply(domain, member == null ? store.inherited(domain) : member, excepted);
+                    if (domain != null) {
+            apply(excepted ? domain : registered(domain), member == null ? store.inherited(domain) : member, excepted);
           }
         }
       } catch (CancelledException e) {
@@ -363,17 +369,25 @@ public final class HostRuleRun {
     return added;
   }
 
-  private Set<UUID> scheduledVms() {
-    return context.internals().vmSchedules().stored().stream()
-        .filter(each -> each.subject().kind() == ScheduleSubject.Kind.VM)
-        .flatMap(each -> context.internals().vmDirectory().id(each.subject().name()).stream())
-        .collect(Collectors.toCollection(HashSet::new));
+  private Map<UUID, Schedule> scheduledVms() {
+    Map<UUID, Schedule> all = new HashMap<>();
+    for (Schedule each : context.internals().vmSchedules().stored()) {
+      if (each.subject().kind() == ScheduleSubject.Kind.VM) {
+        context.internals().vmDirectory().id(each.subject().name()).ifPresent(id -> all.put(id, each));
+      }
+    }
+    return all;
   }
 
-  /// True if upkeep need not ask the domain. A release, a delete or a restore ends the schedule.
-  private boolean isSettled(HostRules.Member member, Set<UUID> scheduled) {
+  /// True if upkeep need not ask the domain. A release, a delete or a restore ends the schedule,
+  /// and `schedule set` may have shortened it.
+  private boolean isSettled(HostRules.Member member, Map<UUID, Schedule> scheduled) {
+    Schedule schedule = scheduled.get(member.vm());
+    Policy applied = member.applied();
     return HostRules.version(rule).equals(member.rule())
-        && (member.ended() || scheduled.contains(member.vm()));
+        && (member.ended()
+            || (schedule != null
+                && (applied == null || applied.get(Setting.KEEP).equals(Setting.Retention.of(schedule)))));
   }
 
   private ProtectionReport failure(String name, Problem problem, boolean excepted) {
@@ -391,6 +405,24 @@ public final class HostRuleRun {
         List.of(),
         List.of(),
         List.of());
+  }
+
+  /// Registers a domain that has disks in a pool. Upkeep does not, because a clone or a restore may
+  /// be about to.
+  private Mirrors.Domain registered(Mirrors.Domain domain) throws IOException {
+    if (dryRun
+        || inUpkeep
+        || !PolicyResolver.UNREGISTERED.equals(coverage.obstacle(domain))) {
+      return domain;
+    }
+    Set<String> taken = new HashSet<>();
+    for (VmDirectory.Listing vm : context.internals().vmDirectory().list()) {
+      if (context.internals().vmDirectory().guest(vm.name()).isPresent()) {
+        taken.add(vm.name());
+      }
+    }
+    context.varve().vms().add(RepositoryArchive.freeName(domain.name(), taken), domain.address());
+    return mirrors.domain(domain.address()).orElse(domain);
   }
 
   private void apply(Mirrors.Domain domain, HostRules.@Nullable Member member, boolean excepted)
@@ -418,10 +450,10 @@ public final class HostRuleRun {
     PolicyChange change =
         new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now);
     change.forecast = forecast;
+ change.histories = histories;
     change.freesMirrors = freesMirrors;
     change.namesRetention =
-        namesRetention
-            && !now.records().isUnprotected()
+        namesRetention && member != null && !now.records().isUnprotected()
             && !membership.own().contains(Setting.DEST_KEEP);
     if (inUpkeep && member != null && member.rule() != null && change.isInherited(now.policy())) {
       settle(now, member);
@@ -450,16 +482,7 @@ public final class HostRuleRun {
     if (Objects.requireNonNull(now.membership()).isIndependent(now.policy())) {
       return HAS_OWN;
     }
-    UUID former =
-        domain.vm() == null
-            ? store.member(domain.uuid()).map(HostRules.Member::vm).orElse(null)
-            : null;
-    if (former != null
-        && context.internals().vmDirectory().suspended().stream()
-            .anyMatch(each -> former.equals(each.id()))) {
-      return "its protection is suspended";
-    }
-    return resolver.obstacle(domain);
+    return coverage.obstacle(domain);
   }
 
   /// Records that this version of the rule has nothing to do for a domain.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.engine.DiskAddress;
+
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
@@ -102,9 +104,17 @@ record MirrorSteps(
       }
     }
     requireReadable(request, settings, sources);
+    boolean leavesRecords =
+        vm != null && before != null && !settings.direct() && RecordsPool.isHidden(before.pool(), context);
+    if (leavesRecords) {
+      settings = settings.withPool(moveRecords(change, Objects.requireNonNull(vm)));
+    }
     Mirrors.Plan preview = mirrors.enable(address, successorOf, settings, true);
+    if (leavesRecords && request.dryRun()) {
+      preview = inPool(preview, settings.pool());
+    }
     String pool = Addresses.pool(preview.disks().getFirst().mirror());
-    if (change.mirrorPool() != null && !pool.equals(change.mirrorPool())) {
+    if (change.mirrorPool() != null && !pool.equals(change.mirrorPool()) && !RecordsPool.isHidden(pool, context)) {
       throw ApiException.usage(
           "the mirrors of VM '%s' are in pool %s".formatted(vm, pool),
           "omit `pool`; or move them: varve vm move %1$s --pool %2$s; or run the VM from there: varve vm adopt %3$s --pool %2$s"
@@ -119,6 +129,31 @@ record MirrorSteps(
     List<String> excluded =
         sources.stream().filter(settings::excludes).map(VmBackup.Source::device).toList();
     return new MirrorSteps(context, address, successorOf, settings, excluded, preview);
+  }
+
+  /// Mirrors need a pool that can have disks. Moving the empty records there changes nothing else.
+  private static String moveRecords(PolicyChange change, String vm) {
+    OperationContext context = change.context;
+    String pool =
+        RelocateHandlers.poolOrOnly(
+            change.request.pool() != null ? change.request.pool() : change.rulePool(), context);
+    context.varve().relocations().moveVm(vm, pool, false, change.request.dryRun());
+    return pool;
+  }
+
+  private static Mirrors.Plan inPool(Mirrors.Plan plan, String pool) {
+    List<Mirrors.Disk> disks =
+        plan.disks().stream()
+            .map(each ->
+                new Mirrors.Disk(
+                    each.device(),
+                    each.source(),
+                    each.kind(),
+                    pool + "/" + DiskAddress.parseDisk(each.mirror()).disk(),
+                    each.size(),
+                    each.supportsBitmap()))
+            .toList();
+    return new Mirrors.Plan(plan.vm(), disks, null, plan.unsaved(), plan.blocksStart());
   }
 
   private static Mirrors.Settings settings(
@@ -343,10 +378,7 @@ record MirrorSteps(
             : preview.disks().stream()
                 .map(Mirrors.Disk::device)
                 .collect(
-                    Collectors.joining(", ", "leave in place; back up ", " without a local copy")))
-        + (RecordsPool.isMissing(settings.pool(), context)
-            ? "; create pool %s in %s".formatted(settings.pool(), RecordsPool.folder(context))
-            : "");
+                    Collectors.joining(", ", "leave in place; back up ", " without a local copy")));
   }
 
   private String size() {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.policy.Overrides;
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
@@ -64,6 +67,12 @@ final class PolicyChange {
   /// The VMs of one request share it.
   SpaceForecast forecast;
 
+  /// Likewise.
+  StoredHistories histories;
+
+  /// The VM has just been adopted, so its chain limits the snapshots that it can keep.
+  boolean isAdopted;
+
   PolicyChange(OperationContext context, ProtectVm request, Resolved now) {
     this(context, request, now, given(request, now), false);
     freesMirrors = freesMirrors(request.direct(), request.freeMirrors());
@@ -97,12 +106,44 @@ final class PolicyChange {
             isRestore ? given : RequestSettings.given(request, SettingOrigin.VM),
             now.membership() != null);
     Membership former = now.membership();
-    Set<Setting<?>> own = new HashSet<>(Setting.INHERITABLE);
-    own.removeIf(each -> !given.isSet(each) && (former == null || !former.own().contains(each)));
-    own.removeAll(unset);
-    this.membership = former == null ? null : former.withOwn(own);
+    this.membership = former == null ? null : former.with(overrides(former));
+    this.histories = new StoredHistories(context);
     this.before = now.policy();
     this.after = wanted();
+  }
+
+  private Overrides overrides(Membership former) {
+    Policy rule = RequestSettings.of(former.rule());
+    Overrides overrides = former.overrides();
+    Policy values = withInterval(given, overrides.adds(Setting.KEEP) ? overrides.added() : now.policy());
+    for (Setting<?> setting : Setting.INHERITABLE) {
+      if (unset.contains(setting)) {
+        overrides = overrides.without(setting);
+      } else if (given.isSet(setting)) {
+        // A restore must not send a VM anywhere new.
+        overrides =
+            isRestore && !Overrides.covers(values, setting, rule)
+                ? overrides.replacing(setting)
+                : overrides.with(setting, values);
+      }
+    }
+    return overrides;
+  }
+
+  /// Repeating a retention keeps the interval that `schedule set` has given it.
+  private static Policy withInterval(Policy given, Policy before) {
+    return given.isSet(Setting.KEEP) && given.get(Setting.KEEP).keep().equals(before.get(Setting.KEEP).keep())
+        ? given.from(before, Setting.KEEP, SettingOrigin.VM)
+        : given;
+  }
+
+  /// See [OperationContext#replanProtection].
+  static void replan(String vm, OperationContext context) throws IOException {
+    PolicyChange change = of(ProtectVm.of(vm).build(), context);
+    if (!change.before.isDefault(Setting.KEEP)) {
+      change.isAdopted = true;
+      ProtectionPlan.requireOk(change.run(true));
+    }
   }
 
   static ProtectionReport protect(ProtectVm request, OperationContext context) throws IOException {
@@ -139,6 +180,7 @@ final class PolicyChange {
     change.namesRetention = namesRetention;
     change.freesMirrors = freesMirrors;
     change.forecast = forecast;
+ change.histories = histories;
     return change;
   }
 
@@ -150,6 +192,7 @@ final class PolicyChange {
     change.namesRetention = namesRetention;
     change.freesMirrors = freesMirrors;
     change.forecast = forecast;
+ change.histories = histories;
     return change;
   }
 
@@ -210,9 +253,13 @@ final class PolicyChange {
 
   /// The pool for new mirrors; null to use the only one.
   @Nullable String mirrorPool() {
-    return request.pool() == null && membership != null && now.records().mirrors() == null
-        ? membership.rule().pool()
-        : request.pool();
+    return request.pool() == null && now.records().mirrors() == null ? rulePool() : request.pool();
+  }
+
+  /// Null without a rule, or if its pool could not have mirrors.
+  @Nullable String rulePool() {
+    String pool = membership == null ? null : membership.rule().pool();
+    return pool == null || RecordsPool.isHidden(pool, context) ? null : pool;
   }
 
   Exclusions exclusions() {
@@ -234,8 +281,10 @@ final class PolicyChange {
             inPlace ? Setting.Disks.IN_PLACE : Setting.Disks.IN_POOL,
             SettingOrigin.VM);
     for (Setting<?> setting : Setting.all()) {
-      if (given.isSet(setting)) {
-        policy = policy.from(given, setting);
+            if (membership != null && membership.overrides().adds(setting)) {
+        policy = policy.from(Overrides.sum(membership.overrides().added(), setting, inherited), setting);
+      } else if (given.isSet(setting)) {
+        policy = policy.from(withInterval(given, before), setting);
       } else if (unset.contains(setting) || inherits(setting)) {
         policy = policy.from(inherited, setting);
       }
@@ -243,11 +292,6 @@ final class PolicyChange {
     // The boot tests of the rule would fail for a domain that has nothing to boot from.
     if (inherits(Setting.TEST_BOOT) && !policy.isDefault(Setting.TEST_BOOT) && isDiskless()) {
       policy = policy.from(Policy.DEFAULT, Setting.TEST_BOOT);
-    }
-    // Repeating a retention keeps the interval that `schedule set` has given it.
-    if (given.isSet(Setting.KEEP)
-        && given.get(Setting.KEEP).keep().equals(before.get(Setting.KEEP).keep())) {
-      policy = policy.from(before, Setting.KEEP);
     }
     Set<Mirrors.Exclusion> earlier =
         exclusions().replace() ? Set.of() : before.get(Setting.EXCLUDE);
@@ -271,7 +315,9 @@ final class PolicyChange {
 
   /// True if a policy has all that the VM is to inherit.
   boolean isInherited(Policy actual) {
-    return Setting.all().stream().filter(this::inherits).allMatch(it -> actual.agrees(after, it));
+    return Setting.all().stream()
+        .filter(it -> inherits(it) || (membership != null && membership.overrides().adds(it)))
+        .allMatch(it -> actual.agrees(after, it));
   }
 
   /// @param inUpkeep only store the settings, because upkeep does the work
@@ -305,7 +351,7 @@ final class PolicyChange {
                     step -> step.part() == ProtectionPart.RETENTION && step.problem() != null);
     // Another domain may have continued the VM's history.
     String domain = directory.guest(plan.vm()).map(VmDirectory.Guest::uuid).orElse(member.domain());
-    new Membership(member.store(), member.rule(), domain, member.own(), false)
+    new Membership(member.store(), member.rule(), domain, member.overrides(), false)
         .finish(directory.id(plan.vm()).orElse(null), actual, complete);
     return report;
   }

@@ -95,8 +95,10 @@ final class ProtectionEnd {
             return "the domain has no bitmap or checkpoint of Varve";
           });
       plan.notes.add(
-          (mirrors.settings(vm).orElseThrow().direct() ? "its records stay" : "its mirrors stay")
-              + "; to delete only them: varve vm delete "
+          (mirrors.placement(vm).hasLocalStates()
+                  ? "its mirrors stay; to delete only them"
+                  : "it stays registered; to end only that")
+              + ": varve vm delete "
               + vm);
     }
     noteWhatRemains(plan, varve, view);

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import java.io.IOException;
+import io.varve.ops.OperationContext;
+import io.varve.api.relocate.RelocateOperations;
+
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.ops.Handlers;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.system.Overviews;
 
-/// The handlers of [ProtectionOperations].
+/// The handlers of [ProtectionOperations], and of releases, which end or continue a protection.
 public final class ProtectionHandlers {
   private ProtectionHandlers() {}
 
@@ -25,5 +29,12 @@ public final class ProtectionHandlers {
     handlers.add(
         ProtectionOperations.LIST_DOMAINS, (_, context) -> new LibvirtDomains(context).list());
     handlers.add(ProtectionOperations.STATUS, (_, context) -> Overviews.status(context));
+    handlers.add(RelocateOperations.RELEASE_VM, VmReleases::one);
+    handlers.add(RelocateOperations.RELEASE_ALL, VmReleases::all);
+  }
+
+  /// See [OperationContext#replanProtection].
+  public static void replan(String vm, OperationContext context) throws IOException {
+    PolicyChange.replan(vm, context);
   }
 }

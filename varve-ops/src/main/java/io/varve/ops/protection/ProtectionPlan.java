@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import java.util.Objects;
+
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.protection.ProtectionPart;
@@ -139,6 +141,15 @@ final class ProtectionPlan {
       }
       Problem problem = Problems.of(e);
       return step.result(step.text, problem.detail(), problem.cure());
+    }
+  }
+
+  /// Throws the problem of the first step that has failed.
+  static void requireOk(ProtectionReport report) {
+    for (ProtectionStep step : report.steps()) {
+      if (step.problem() != null) {
+        throw failure(step.text() + ": " + step.problem(), Objects.requireNonNullElse(step.cure(), ""));
+      }
     }
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
@@ -68,6 +70,9 @@ final class ProtectionPlanner {
 
   /// See [MirrorSteps#sources]; empty unless its disks stay in place.
   private Map<String, String> sources = Map.of();
+
+  /// Of its domain; null if it is none.
+  private @Nullable String address;
 
   private final VmForecast forecast;
   private final boolean inUpkeep;
@@ -169,7 +174,8 @@ final class ProtectionPlanner {
     }
 
     if (domain != null) {
-      noteWithheld(plan, VmAddresses.LIBVIRT + domain);
+      address = VmAddresses.LIBVIRT + domain;
+ noteWithheld(plan, address);
     }
     VmView vm = known;
     RelocationReport adopted = adoption;
@@ -187,7 +193,8 @@ final class ProtectionPlanner {
     forecast.mirrored(mirrors);
     pools().forEach(context::concerns);
     mirrors.add(plan);
-    noteWithheld(plan, mirrors.address());
+    address = mirrors.address();
+ noteWithheld(plan, address);
     change = change.forVm(plan.vm());
     return protect(
         plan,
@@ -243,6 +250,9 @@ final class ProtectionPlanner {
 
     Keep keep = keep(plan, current);
     RequestSettings.requireEffect(change.given, change.after);
+        if (!change.isRestore && current.to().isEmpty() && current.bootTest() == null) {
+      change.histories.addStep(plan, address, destinations);
+    }
     RetentionGate gate = new RetentionGate(context, plan.vm(), change.namesRetention);
     HistorySteps history = new HistorySteps(gate, plan, List.copyOf(disks), destinations, away);
     HistorySteps.Division division =
@@ -307,7 +317,7 @@ final class ProtectionPlanner {
   /// A request for something else is not refused because of a rule that is already in force.
   private boolean changesHistory(ProtectionRecords current) {
     boolean namesRule = change.touches(Setting.KEEP) || change.touches(Setting.TO);
-    return !change.before.get(Setting.KEEP).keep().equals(change.after.get(Setting.KEEP).keep())
+    return change.isAdopted || !change.before.get(Setting.KEEP).keep().equals(change.after.get(Setting.KEEP).keep())
         || change.touches(Setting.DEST_KEEP)
         || change.touches(Setting.AWAY)
         || (namesRule
@@ -322,9 +332,7 @@ final class ProtectionPlanner {
       return request.pool();
     }
     List<String> others =
-        Internals.of(varve).poolNames().stream()
-            .filter(
-                name -> !change.touches(Setting.TO) || !change.after.get(Setting.TO).contains(name))
+        RecordsPool.others(context).stream().filter(name -> !change.touches(Setting.TO) || !change.after.get(Setting.TO).contains(name))
             .toList();
     return others.size() == 1 && !new CopyPlacement(context).isBackupPool(others.getFirst())
         ? others.getFirst()
@@ -518,8 +526,7 @@ final class ProtectionPlanner {
     for (PoolView view : Internals.of(varve).poolsWithoutSpace()) {
       String pool = view.name();
       if (view.kind() != PoolKind.VIRTUAL
-          || view.problem() != null
-          || !(pools().contains(pool) || destinations.contains(pool))) {
+          || view.problem() != null || !(pools().contains(pool) || destinations.contains(pool))) {
         continue;
       }
       if (Internals.of(varve).integrity().status(pool).schedule() == null) {

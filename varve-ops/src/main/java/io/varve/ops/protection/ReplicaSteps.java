@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.engine.view.DiskPlacement;
+
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.FailedTransfer;
@@ -162,6 +166,9 @@ record ReplicaSteps(
           "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),
           "write POOL, HOST:POOL, USER@HOST:POOL or repo::NAME");
     }
+        if (to.isLocalPool()) {
+      RecordsPool.requireOther(to.name(), context);
+    }
     if (isAway(to)) {
       return;
     }
@@ -203,9 +210,7 @@ record ReplicaSteps(
     Copies copies = context.varve().copies();
     boolean added = copies.follow(what, to, true);
     // The transfer would repeat a read that has just failed.
-    Mirrors.Settings mirrors = context.internals().mirrors().settings(plan.vm()).orElse(null);
-    boolean direct = mirrors != null && mirrors.direct();
-    if (direct
+    DiskPlacement placement = context.internals().mirrors().placement(plan.vm()); boolean direct = !placement.hasLocalStates(); if (direct
         && plan.hasFailed(ProtectionPart.SNAPSHOT)
         && context
             .internals()
@@ -216,7 +221,7 @@ record ReplicaSteps(
         && !isAway(Destinations.parse(to))) {
       throw ProtectionPlan.failure(to + " has no current backup", "Upkeep tries again.");
     }
-    if (mirrors != null && !direct && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
+    if (placement == DiskPlacement.MIRRORED && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
       throw ProtectionPlan.failure(
           "there is no snapshot to send to " + to, "Upkeep sends the first one.");
     }

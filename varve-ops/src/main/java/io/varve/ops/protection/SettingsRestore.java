@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.policy.Overrides;
+
 import static io.varve.api.protection.SettingOrigin.VM;
 import static io.varve.ops.policy.Setting.AWAY;
 import static io.varve.ops.policy.Setting.DEST_KEEP;
@@ -63,7 +65,7 @@ import org.jspecify.annotations.Nullable;
 /// repeated.
 public final class SettingsRestore {
   private static final HostRules.Member RESERVED =
-      new HostRules.Member(null, null, true, Set.of(), null, null);
+      new HostRules.Member(null, null, true, Overrides.NONE, null, null);
   private static final List<Setting<?>> OF_DESTINATIONS = List.of(TO, DEST_KEEP, AWAY);
 
   private final OperationContext context;
@@ -212,7 +214,7 @@ public final class SettingsRestore {
       ProtectionPlan timer = HostRuleEdit.check(rule, context);
       if (!request.dryRun()) {
         store.store(rule);
-        requireOk(timer.run(false));
+        ProtectionPlan.requireOk(timer.run(false));
       }
     }
     return RequestSettings.of(rule).summary()
@@ -256,7 +258,7 @@ public final class SettingsRestore {
     if (!isUnprotected(vm)) {
       // No boot test delays the recovery, because this change has no settings.
       ProtectionReport report = change(ProtectVm.of(vm), Policy.DEFAULT).run(false);
-      requireOk(report);
+      ProtectionPlan.requireOk(report);
       report.notes().stream().filter(ProtectionPlanner.NO_TIMER::equals).forEach(context::warn);
       joinGroup(vm, old.group());
     }
@@ -273,7 +275,7 @@ public final class SettingsRestore {
     }
     ProtectionPlan timer = new ProtectionPlan(vm);
     ProtectionPlanner.timer(timer, context);
-    requireOk(timer.run(false));
+    ProtectionPlan.requireOk(timer.run(false));
     joinGroup(vm, old.group());
     return text;
   }
@@ -452,12 +454,5 @@ public final class SettingsRestore {
     }
   }
 
-  private static void requireOk(ProtectionReport report) {
-    for (ProtectionStep step : report.steps()) {
-      if (step.problem() != null) {
-        throw ProtectionPlan.failure(
-            step.text() + ": " + step.problem(), Objects.requireNonNullElse(step.cure(), ""));
-      }
-    }
-  }
+  
 }

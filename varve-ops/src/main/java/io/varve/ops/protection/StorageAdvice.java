@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.engine.view.DiskPlacement;
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.system.Redundancy;
 import io.varve.engine.model.PoolKind;
@@ -63,7 +66,7 @@ final class StorageAdvice {
   static void warnOfMirrorsElsewhere(
       OperationContext context, List<ProtectionReport> vms, String pool) {
     for (ProtectionReport each : vms) {
-      if (each.ok() && context.internals().mirrors().settings(each.vm()).isPresent()) {
+      if (each.ok() && context.internals().mirrors().placement(each.vm()) == DiskPlacement.MIRRORED) {
         List<String> pools = context.internals().poolsOfVm(each.vm());
         if (!pools.isEmpty() && !pools.contains(pool)) {
           context.warn(
@@ -94,7 +97,7 @@ final class StorageAdvice {
         all.stream()
             .filter(each -> each.problem() == null && !VmResults.takesComputeSnapshots(each))
             .map(PoolView::name)
-            .filter(name -> !owners.isShared(name))
+            .filter(name -> !owners.isShared(name) && !name.equals(RecordsPool.NAME))
             .findFirst();
     return "%s its disks where they are, and mirror them: varve vm protect %s --leave-disks --pool %s --keep 7d"
         .formatted(

@@ -35,12 +35,7 @@ public record BackupVerification(OperationContext context) implements Verificati
   public Verifications.Spec resolve(Verifications.Spec spec) {
     if (spec.repository() != null
         || spec.pool() != null
-        || context
-            .internals()
-            .mirrors()
-            .settings(spec.vm())
-            .filter(Mirrors.Settings::direct)
-            .isEmpty()) {
+        || context.internals().mirrors().placement(spec.vm()).hasLocalStates()) {
       return spec;
     }
     Destination from =

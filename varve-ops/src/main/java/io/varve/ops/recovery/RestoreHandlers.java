@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.recovery;
 
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.ApiException;
 import io.varve.api.recovery.PendingRestore;
 import io.varve.api.recovery.RestoreOperations;
@@ -85,19 +87,16 @@ public final class RestoreHandlers {
   }
 
   private static RestoredVm restore(
-      RestoreVm request,
-      OperationContext context,
-      UnaryOperator<Restores.Spec> amend,
-      Protector protector)
+            RestoreVm typed, OperationContext context, UnaryOperator<Restores.Spec> amend, Protector protector)
       throws IOException {
-    List<String> parts = List.of(request.source().split("#", 2));
+    List<String> parts = List.of(typed.source().split("#", 2));
     Destination source = Destinations.parse(parts.getFirst());
     String vm = source.disk();
     if (vm == null) {
       throw ApiException.usage(
-          "'%s' names a pool, but no VM in it".formatted(request.source()),
-          "write: %s/VM".formatted(source));
+          "'%s' names a pool, but no VM in it".formatted(typed.source()), "write: %s/VM".formatted(source));
     }
+    RestoreVm request = Replacement.resolve(typed, source, vm, context);
     if (request.disksOnly() && (request.live() || request.start())) {
       throw ApiException.usage("`disksOnly` restores no VM that could start", "omit `disksOnly`");
     }
@@ -111,32 +110,12 @@ public final class RestoreHandlers {
               "use `replace` or restore into new disks, and select a backup as VM@ID")
           : ApiException.usage("`asOf` needs a backup repository", "write: repo::NAME/VM");
     }
-    if (request.toOriginal()
-        && (request.live() || request.failback() || request.disksOnly() || request.as() != null)) {
-      throw ApiException.usage(
-          "`toOriginal` excludes `live`, `failback`, `disksOnly` and `as`", "omit them");
-    }
-    if (request.replace()
-        && !request.toOriginal()
-        && context
-            .internals()
-            .mirrors()
-            .settings(vm)
-            .filter(Mirrors.Settings::direct)
-            .isPresent()) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "VM '%s' is backed up directly, so it has no disks in a pool to replace".formatted(vm),
-          ("Restore its own images: varve vm restore %s%s --to-original. To run it from a pool"
-               + " instead, undefine its domain, and delete its records, which leaves its backups:"
-               + " varve vm delete %s")
-              .formatted(
-                  ShellWord.of(request.source()),
-                  request.snapshot() == null ? "" : "@" + request.snapshot(),
-                  vm));
-    }
     Restores.Place place = place(request, vm, context);
     String pool = place.pool();
+    if (!request.toOriginal() || !source.isRepository()) {
+      RecordsPool.requireOther(pool, context);
+    }
+    boolean restarts = request.restart() && Replacement.restarts(vm, context);
     Restores.Spec requested =
         Restores.Spec.of(
                 source.isRepository()
@@ -148,7 +127,7 @@ public final class RestoreHandlers {
             .name(Objects.requireNonNullElse(request.as(), vm))
             .libvirt(place.libvirt())
             .trusted(request.trustDefinition())
-            .mode(mode(request))
+            .mode(restarts && !request.live() ? Mode.START : mode(request))
             .vmId(parts.size() == 1 ? null : vmId(parts.getLast()))
             .exclude(devices(request.exclude()))
             .allowDamage(request.allowDamage())
@@ -162,9 +141,15 @@ public final class RestoreHandlers {
       throw ApiException.usage(
           "`failback` excludes `live` and `as`", "omit them, or restore into new disks");
     }
-    return request.dryRun()
-        ? of(spec, restores.preview(spec, links), null)
-        : run(links, true, protector);
+        boolean stops = restarts && Replacement.isRunning(vm, context);
+    if (request.dryRun() || stops) {
+      Restores.Plan plan = restores.preview(spec.toBuilder().willStop(stops).build(), links);
+      if (request.dryRun()) {
+        return of(spec, plan, null);
+      }
+      return Replacement.withGuestOff(vm, context, () -> run(links, true, protector));
+    }
+    return run(links, true, protector);
   }
 
   private static RestoredVm run(Links links, boolean mayStart, Protector protector) {
@@ -198,7 +183,7 @@ public final class RestoreHandlers {
     if (request.toOriginal() && given == null) {
       if (context.varve().vms().list().stream().noneMatch(each -> each.name().equals(vm))) {
         throw ApiException.usage(
-            "VM '%s' is not registered, so its records or mirrors need a pool".formatted(vm),
+            "VM '%s' is not registered, so its mirrors need a pool".formatted(vm),
             "name one with `pool`");
       }
       Restores.Place own = context.internals().restores().placeOf(vm);
@@ -218,11 +203,6 @@ public final class RestoreHandlers {
       return new Restores.Place(
           given,
           defines ? new LibvirtDomains(context).connection(request.libvirt()) : request.libvirt());
-    }
-    if (request.failback() || request.disksOnly() || request.as() != null) {
-      throw ApiException.usage(
-          "`replace` excludes `failback`, `disksOnly` and `as`",
-          "omit them, or restore into new disks");
     }
     Restores.Place own = context.internals().restores().placeOf(vm);
     if (given != null && !given.equals(own.pool())) {

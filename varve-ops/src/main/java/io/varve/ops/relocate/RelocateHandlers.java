@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.relocate;
 
+import io.varve.backup.ChunkCache;
+
 import io.varve.api.ApiException;
 import io.varve.api.relocate.AdoptVm;
 import io.varve.api.relocate.MoveDisk;
@@ -42,7 +44,7 @@ public final class RelocateHandlers {
   public static void register(Handlers handlers) {
     handlers.add(RelocateOperations.ADOPT_VM, RelocateHandlers::adopt);
     handlers.add(RelocateOperations.TAKE_IN, IntakeHandler::takeIn);
-    handlers.add(RelocateOperations.RELEASE_VM, RelocateHandlers::release);
+    
     handlers.add(RelocateOperations.MOVE_VM, RelocateHandlers::moveVm);
     handlers.add(RelocateOperations.MOVE_DISK, RelocateHandlers::moveDisk);
   }
@@ -56,15 +58,27 @@ public final class RelocateHandlers {
   public static RelocationReport adopt(
       AdoptVm request, List<String> permanent, OperationContext context) throws IOException {
     String address = LibvirtDomains.SCHEME + new LibvirtDomains(context).qualify(request.domain());
+    AdoptionPool pool = pool(request, address, context);
     VmAdoptSpec spec =
         new VmAdoptSpec(
-            address,
-            request.name(),
-            pool(request, address, context),
-            request.exclude(),
-            request.copy(),
-            request.dryRun());
-    List<String> mirrors = mirrorsOf(address, context);
+            address, request.name(), pool.name(), request.exclude(), request.copy(), request.dryRun());
+    if (request.dryRun()) {
+      return report(pool.preview(spec, context));
+    }
+    if (pool.newDirectory() != null) {
+      // A refusal leaves no pool behind.
+      pool.preview(
+          new VmAdoptSpec(address, request.name(), pool.name(), request.exclude(), request.copy(), true),
+          context);
+      pool.create(context);
+    }
+    String inPlace = vmInPlace(address, context);
+    boolean hadMirrors =
+        inPlace != null && context.internals().mirrors().placement(inPlace).hasLocalStates();
+    List<String> mirrors =
+        inPlace == null || !hadMirrors
+            ? List.of()
+            : context.internals().vmDirectory().find(inPlace).orElseThrow().disks();
     Relocation adopted = context.varve().relocations().adopt(spec);
     if (adopted.done()) {
       // Those of a VM that had mirrors stay excluded.
@@ -74,23 +88,25 @@ public final class RelocateHandlers {
           .forEach(disk -> devices.add(disk.device()));
       UncoveredDisks.exclude(context, Objects.requireNonNull(adopted.vm()), devices, false);
     }
+        if (inPlace != null && !hadMirrors) {
+      ChunkCache.delete(context.home(), context.internals().vmDirectory().id(inPlace).orElseThrow());
+      context.replanProtection(inPlace);
+    }
     return report(keepCopies(adopted, mirrors, context));
   }
 
-  /// Empty unless the domain is that of a VM with mirrors.
-  private static List<String> mirrorsOf(String address, OperationContext context) {
+  /// Null unless the domain is that of a VM whose disks stay in place.
+  private static @Nullable String vmInPlace(String address, OperationContext context) {
     Mirrors mirrors = context.internals().mirrors();
-    VmDirectory directory = context.internals().vmDirectory();
     // Asks libvirt only if it has to.
-    return directory.list().stream().noneMatch(vm -> mirrors.settings(vm.name()).isPresent())
-        ? List.of()
+    return context.internals().vmDirectory().list().stream()
+            .noneMatch(vm -> mirrors.placement(vm.name()).isInPlace())
+        ? null
         : mirrors
             .domain(address)
             .map(Mirrors.Domain::vm)
-            .filter(vm -> mirrors.settings(vm).isPresent())
-            .flatMap(directory::find)
-            .map(VmDirectory.Listing::disks)
-            .orElse(List.of());
+            .filter(vm -> mirrors.placement(vm).isInPlace())
+            .orElse(null);
   }
 
   /// @param before the former addresses of the disks that may have changed their pool
@@ -107,22 +123,22 @@ public final class RelocateHandlers {
     return keepCopies(moved, moved.disks().stream().map(Relocation.Disk::from).toList(), context);
   }
 
-  private static String pool(AdoptVm request, String address, OperationContext context) {
+  /// A host without a pool gets one beside the domain's images.
+  private static AdoptionPool pool(AdoptVm request, String address, OperationContext context)
+      throws IOException {
     String pool = request.pool();
-    List<String> all = context.internals().poolNames();
+    List<String> all = RecordsPool.others(context);
+    if (pool == null && all.isEmpty()) {
+      List<Path> images =
+          AdoptionPool.images(context.internals().mirrors().sources(address), request.exclude());
+      if (!images.isEmpty()) {
+        return AdoptionPool.choose(images.getFirst(), List.of(), context);
+      }
+    }
     boolean onlyBackups =
         pool == null && all.size() == 1 && new CopyPlacement(context).isBackupPool(all.getFirst());
     if (pool == null && (all.size() > 1 || onlyBackups)) {
-      pool = context.internals().hypervisors().poolOf(address).orElse(null);
-    }
-    if (pool == null
-        && onlyBackups
-        && RecordsPool.is(context.varve().pools().show(all.getFirst()), context)) {
-      throw ApiException.usage(
-          "`pool` is missing, and the only pool, %s, is for the records of direct backups"
-              .formatted(all.getFirst()),
-          "create one for the disks: varve pool create main DIR; or leave them in place with"
-              + " --direct");
+      pool = context.internals().hypervisors().poolOf(address).filter(all::contains).orElse(null);
     }
     if (pool == null && onlyBackups) {
       throw ApiException.usage(
@@ -130,13 +146,13 @@ public final class RelocateHandlers {
           "to back the VM up there, run: varve vm protect %s --leave-disks --keep 7d; to move its disks, give `pool`"
               .formatted(ShellWord.of(request.domain())));
     }
-    return poolOrOnly(pool, context);
+    return new AdoptionPool(poolOrOnly(pool, context), null);
   }
 
   public static String poolOrOnly(@Nullable String requested, OperationContext context) {
     String pool = requested;
     if (pool == null) {
-      List<String> pools = context.internals().poolNames();
+      List<String> pools = RecordsPool.others(context);
       if (pools.size() != 1) {
         throw ApiException.usage(
             "`pool` is missing",
@@ -146,27 +162,9 @@ public final class RelocateHandlers {
       }
       pool = pools.getFirst();
     }
+        RecordsPool.requireOther(pool, context);
     context.concerns(pool);
     return pool;
-  }
-
-  private static RelocationReport release(ReleaseVm request, OperationContext context) {
-    Relocation released =
-        context
-            .varve()
-            .relocations()
-            .release(request.vm(), Path.of(request.to()), request.dryRun());
-    // A block copy carries the bitmaps over. The disks stay in their pools.
-    List<DiskView> copied =
-        released.disks().stream()
-            .filter(disk -> !disk.blockCopy())
-            .map(disk -> context.varve().disks().show(DiskAddress.parseDisk(disk.from())))
-            .toList();
-    BitmapWarnings.of("the release leaves behind", copied).report(context);
-    if (released.done()) {
-      new HookCoverage(context).warnOfUnmatched();
-    }
-    return leftPools(released, context);
   }
 
   private static RelocationReport moveVm(MoveVm request, OperationContext context)
@@ -192,12 +190,13 @@ public final class RelocateHandlers {
 
   private static Relocations towards(String pool, OperationContext context) {
     Authorization.requirePool(context.caller(), pool);
+ RecordsPool.requireOther(pool, context);
     context.concerns(pool);
     return context.varve().relocations();
   }
 
   /// Names the pools that the disks came from in the audit record.
-  private static RelocationReport leftPools(Relocation relocation, OperationContext context) {
+  public static RelocationReport leftPools(Relocation relocation, OperationContext context) {
     relocation.disks().forEach(disk -> context.concerns(Addresses.pool(disk.from())));
     return report(relocation);
   }

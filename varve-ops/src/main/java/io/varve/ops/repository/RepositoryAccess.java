@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.repository;
 
+import io.varve.engine.replica.ReplicaInventory;
+
 import io.varve.api.Permission;
 import io.varve.backup.AutoPrune;
 import io.varve.backup.Backup;
@@ -98,11 +100,17 @@ public final class RepositoryAccess {
         });
   }
 
-  /// Reads the states that restores have saved; see [Backup#isSaved].
-  public static ReplicaReader readSaved(OperationContext context, String name) throws IOException {
-    return read(
-        open(context, name, null),
-        list -> list.backups().stream().filter(Backup::isSaved).toList());
+  /// Lists what [#read(OperationContext, String)] reads, and then the states that restores have saved.
+  public static List<ReplicaInventory> listWithSaved(OperationContext context, String name)
+      throws IOException {
+    try (Repository repository = open(context, name, null)) {
+      BackupList list = repository.list();
+      list.damage().forEach(context::warn);
+      return Stream.of(false, true)
+          .map(saved -> list.backups().stream().filter(each -> each.isSaved() == saved).toList())
+          .map(backups -> repository.reader(backups).list())
+          .toList();
+    }
   }
 
   /// Reads the backups with these ids.

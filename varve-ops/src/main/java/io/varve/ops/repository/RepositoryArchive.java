@@ -31,6 +31,11 @@ public record RepositoryArchive(OperationContext context, SelectedBackup source)
 
   @Override
   public boolean isDirect(@Nullable String settings) {
+    return isDirect(settings, context);
+  }
+
+  /// True if the VM of a backup with these settings was backed up directly.
+  public static boolean isDirect(@Nullable String settings, OperationContext context) {
     try {
       return settings != null
           && !ApiJson.mapper().readTree(settings).path("policy").path("direct").isEmpty();

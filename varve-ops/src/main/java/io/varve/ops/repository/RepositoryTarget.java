@@ -183,12 +183,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     Keep keep = schedule.history().destKeep();
     if (keep == null
         && !schedule.keep().isNone()
-        && context
-            .internals()
-            .mirrors()
-            .settings(schedule.subject().name())
-            .filter(Mirrors.Settings::direct)
-            .isPresent()) {
+        && !context.internals().mirrors().placement(schedule.subject().name()).hasLocalStates()) {
       // The backups are its only history.
       keep = schedule.keep();
     }
@@ -262,14 +257,30 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
           "Use --keep %s, or shorten both: varve vm protect %s --keep %s --dest-keep %s"
               .formatted(given.union(needed), source.name(), given, given));
     }
+        if (given != null && !requiredByRule(schedule, given).isNone()) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          "the rule for all domains keeps more backups of VM '%s' than %s".formatted(source.name(), given),
+          "Use --keep " + given.union(requiredByRule(schedule, given)));
+    }
     if (text != null) {
       return given;
     }
     if (previous != null) {
       Keep current = previous.keep();
-      return current == null || current.covers(needed) ? current : current.union(needed);
+      Keep least = current == null ? needed : needed.union(requiredByRule(schedule, current));
+      return current == null || current.covers(least) ? current : current.union(least);
     }
     return schedule == null || schedule.keep().isNone() ? null : schedule.keep();
+  }
+
+  /// The rule's destinations keep all that the VM does. [Keep#NONE] if `keep` is enough.
+  private Keep requiredByRule(@Nullable Schedule schedule, Keep keep) {
+    return schedule == null
+            || keep.covers(schedule.keep())
+            || !context.isRuleDestination(schedule.subject().name(), to.toString())
+        ? Keep.NONE
+        : schedule.keep();
   }
 
   private boolean isFollowed(Schedule schedule) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.schedule;
 
+import io.varve.engine.view.DiskPlacement;
+
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmView;
@@ -23,7 +25,7 @@ public final class MirrorSettings {
         context.internals().vmDirectory().list().stream()
             .filter(vm ->
                 selected.test(vm)
-                    && mirrors.settings(vm.name()).filter(it -> !it.direct()).isPresent())
+                    && mirrors.placement(vm.name()) == DiskPlacement.MIRRORED)
             .toList();
     if (mirrored.isEmpty()) {
       return;

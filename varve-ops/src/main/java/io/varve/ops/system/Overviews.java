@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.system;
 
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.Permission;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.protection.Domain;
@@ -186,6 +188,9 @@ public final class Overviews {
         inventory.disks().keySet().stream().collect(Collectors.groupingBy(Addresses::pool));
     List<PoolSummary> summaries = new ArrayList<>();
     for (PoolView pool : inventory.pools()) {
+      if (RecordsPool.isHidden(pool.name(), context)) {
+        continue;
+      }
       File folder = pool.path().toFile();
       // A block device has no file system of its own to ask.
       boolean measured = pool.problem() == null && folder.isDirectory();
@@ -303,12 +308,7 @@ public final class Overviews {
   /// A VM with direct backups is reverted to those.
   private Optional<NewestSnapshot> directBackup(String vm, @Nullable NewestReplica replica) {
     return replica != null
-            && context
-                .internals()
-                .mirrors()
-                .settings(vm)
-                .filter(Mirrors.Settings::direct)
-                .isPresent()
+            && !context.internals().mirrors().placement(vm).hasLocalStates()
         ? context
             .internals()
             .directVms()

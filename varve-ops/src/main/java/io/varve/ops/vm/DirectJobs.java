@@ -1,66 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import java.util.ArrayList;
+import io.varve.api.vm.CloneVm;
+import java.util.stream.Collectors;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DeleteVmSnapshot;
-import io.varve.api.vm.RevertVm;
-import io.varve.api.vm.SnapshotVm;
-import io.varve.api.vm.TakenVmSnapshot;
-import io.varve.api.vm.TimelineState;
-import io.varve.engine.NotFoundException;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
-import io.varve.engine.VarveException;
-import io.varve.engine.model.ExcludedDisk;
-import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.SnapshotRemark;
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.model.VmView;
-import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.Destination;
-import io.varve.engine.text.Names;
-import io.varve.engine.view.Mirrors;
-import io.varve.image.words.ShellWord;
-import io.varve.ops.Enums;
-import io.varve.ops.OperationContext;
 import io.varve.ops.copy.DirectBackup;
 import io.varve.ops.copy.DirectUpkeep;
-import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destinations;
-import io.varve.ops.pool.CopyPlacement;
+import io.varve.ops.Enums;
+import io.varve.engine.model.ExcludedDisk;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BiFunction;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import io.varve.engine.text.Names;
 import org.jspecify.annotations.Nullable;
+import io.varve.ops.OperationContext;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
+import io.varve.api.vm.SnapshotVm;
+import java.util.stream.Stream;
+import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.engine.VarveException;
+import io.varve.api.vm.VmDeletion;
+import io.varve.api.vm.VmDeletionPreview;
+import io.varve.ops.machine.VmResults;
+import io.varve.engine.model.VmSnapshotSpec;
 
-/// The jobs of a VM with direct backups that need a snapshot in a pool for any other VM.
-final class DirectJobs {
-
-  private DirectJobs() {}
-
-  static boolean isDirect(OperationContext context, String vm) {
-    return Names.isValid(vm)
-        && context.internals().mirrors().settings(vm).filter(Mirrors.Settings::direct).isPresent();
+/// The jobs of a VM whose states are its backups, until a request adopts it.
+final class DirectJobs extends MirrorJobs {
+  DirectJobs(OperationContext context) {
+    super(context);
   }
 
   /// A named snapshot is a backup in each of its repositories that is connected.
-  static TakenVmSnapshot snapshot(
-      SnapshotVm request, VmSnapshotSpec spec, SnapshotRemark remark, OperationContext context) {
+  @Override
+  public TakenVmSnapshot snapshot(SnapshotVm request, VmSnapshotSpec spec, SnapshotRemark remark)
+      throws IOException {
+    if (request.adopt()) {
+      return super.snapshot(request, spec, remark);
+    }
     String vm = request.vm();
     context.internals().poolsOfVm(vm).forEach(context::concerns);
-    if (request.adopt()) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "VM '%s' is backed up directly, so `adopt` cannot move its disks".formatted(vm),
-          "Without `adopt`, its snapshot is a backup. For instant snapshots and clones, shut it down and run: varve vm adopt %s --pool %s"
-              .formatted(
-                  ShellWord.of(
-                      VmAddresses.domain(context.internals().rollbacks().inspect(vm).address())),
-                  poolForDisks(context)));
-    }
     if (request.exclude() != null && !request.exclude().isEmpty()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -74,22 +57,19 @@ final class DirectJobs {
           ProblemCode.VM_REFUSED,
           "VM '%s' is backed up directly, so its snapshot is a backup, which has no memory, kind or expiry of its own"
               .formatted(vm),
-          "Omit --memory, --kind and --expires. To let Varve manage its disks, see: varve vm adopt"
-              + " --help");
+          "To move its disks into a pool first, add --adopt. Or omit --memory, --kind and --expires.");
     }
-    DirectBackup.Result result;
     try (DirectUpkeep backups = new DirectUpkeep(context)) {
-      result =
+      return describe(
+          vm,
+          spec,
           backups.backUp(
               new DirectBackup.Request(
-                  vm,
-                  Names.check("snapshot", request.name()),
-                  false,
-                  remark.text(),
-                  spec,
-                  false,
-                  true));
+                  vm, Names.check("snapshot", request.name()), false, remark.text(), spec, false, true)));
     }
+  }
+
+  private TakenVmSnapshot describe(String vm, VmSnapshotSpec spec, DirectBackup.Result result) {
     String where =
         result.stored().keySet().stream()
             .map(Destination::toString)
@@ -126,82 +106,33 @@ final class DirectJobs {
         null);
   }
 
-  /// Refuses a job for a state that only a repository has, and names the command for that.
-  ///
-  /// @param snapshot null for the newest one
-  /// @param command returns that command for the backup's repository and name
-  static void requireLocal(
-      OperationContext context,
-      String vm,
-      @Nullable String snapshot,
-      String job,
-      BiFunction<Destination, String, String> command)
-      throws IOException {
-    if (!isDirect(context, vm)) {
-      return;
+  @Override
+  public void requireClonable(CloneVm request) {
+    if (!request.adopt() && !isLocal(request.vm(), request.snapshot())) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "VM '%s' has no disk in a pool".formatted(request.vm()),
+          "To move its disks into a pool first, add --adopt. Its backups continue.");
     }
-    VmView view = context.internals().rollbacks().inspect(vm);
-    if (view.snapshots().stream().anyMatch(each -> each.name().equals(snapshot))) {
-      return;
-    }
-    TimelineState state =
-        new Timeline(context, view, null)
-            .result().states().reversed().stream()
-                .filter(each ->
-                    !each.destinations().isEmpty()
-                        && (snapshot == null
-                            ? !each.name().startsWith(Restores.Archive.SAVED_STATE)
-                            : each.name().equals(snapshot)))
-                .findFirst()
-                .orElseThrow(() ->
-                    new NotFoundException(
-                        ProblemCode.SNAPSHOT_NOT_FOUND,
-                        "no connected repository has a backup %s%s"
-                            .formatted(vm, snapshot == null ? "" : "@" + snapshot),
-                        "List its backups: varve vm show " + vm));
-    throw new RefusedException(
-        ProblemCode.VM_REFUSED,
-        "VM '%s' is backed up directly, so it has no snapshot in a pool to %s".formatted(vm, job),
-        "Use its backup: "
-            + command.apply(Destinations.parse(state.destinations().getFirst()), state.name()));
   }
 
-  /// The only pool that a copy could go to, or a placeholder.
-  static String poolForDisks(OperationContext context) {
-    CopyPlacement placement = new CopyPlacement(context);
-    List<String> pools =
-        context.internals().poolNames().stream()
-            .filter(pool -> !placement.isBackupPool(pool))
-            .toList();
-    return pools.size() == 1 ? pools.getFirst() : "POOL";
+  /// True for a snapshot from the time when it had mirrors.
+  private boolean isLocal(String vm, @Nullable String snapshot) {
+    return context.internals().rollbacks().inspect(vm).snapshots().stream()
+        .anyMatch(each -> each.name().equals(snapshot));
   }
 
-  /// The option for a VM's hypervisor; empty for the system's.
-  static String connection(OperationContext context, String vm) {
-    String uri = context.internals().restores().placeOf(vm).libvirt();
-    return uri == null ? "" : " --libvirt " + ShellWord.of(uri);
+  @Override
+  public VmDeletionPreview previewDelete(DeleteVmSnapshot request) throws IOException {
+    return isLocal(request.vm(), request.snapshot())
+        ? super.previewDelete(request)
+        : new BackupDeletion(request, context).preview();
   }
 
-  /// Refuses to delete a state that only a repository has.
-  static DeleteVmSnapshot requireDeletable(DeleteVmSnapshot request, OperationContext context)
-      throws IOException {
-    requireLocal(
-        context,
-        request.vm(),
-        request.snapshot(),
-        "delete",
-        (from, backup) ->
-            "varve backup delete %s %s@%s".formatted(from.name(), request.vm(), backup));
-    return request;
-  }
-
-  /// Refuses a revert without `toOriginal`.
-  static void requireRevertible(RevertVm request, OperationContext context) throws IOException {
-    requireLocal(
-        context,
-        request.vm(),
-        request.snapshot(),
-        "revert to",
-        (_, backup) -> "varve vm revert %s@%s --to-original".formatted(request.vm(), backup));
+  @Override
+  public VmDeletion delete(DeleteVmSnapshot request) throws IOException {
+    return isLocal(request.vm(), request.snapshot())
+        ? super.delete(request)
+        : new BackupDeletion(request, context).run();
   }
 }

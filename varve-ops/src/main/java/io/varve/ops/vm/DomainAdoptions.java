@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.ops.relocate.AdoptionPool;
+import io.varve.engine.view.DiskPlacement;
+import io.varve.engine.view.VmDirectory;
+
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.relocate.AdoptVm;
@@ -56,7 +60,7 @@ import org.jspecify.annotations.Nullable;
 /// The adoption of a VM that has disks in a pool is repeated, which completes an interrupted one.
 final class DomainAdoptions {
   /// @param domain `NAME` or `URI#NAME`
-  /// @param image the file of its first disk
+  
   /// @param image the first image outside the pools, if there is one
   /// @param exclude the devices that are not adopted
   /// @param outside the devices that stay outside the pools, without the stored exclusions
@@ -101,7 +105,10 @@ final class DomainAdoptions {
       }
       return plan;
     }
-    context.varve().vms().recover();
+        context.varve().vms().recover();
+    for (String name : names) {
+      LostPools.addThoseOf(name, context);
+    }
     return plan.addAll(names);
   }
 
@@ -137,11 +144,15 @@ final class DomainAdoptions {
 
   /// Returns the name that the VM will have.
   private String add(String name) throws IOException {
-    if (context.internals().vmDirectory().find(name).isPresent()) {
+        VmDirectory directory = context.internals().vmDirectory();
+    LibvirtDomains domains = new LibvirtDomains(context);
+    boolean listed = directory.find(name).isPresent();
+    // The pools of a lost home list their VMs, whose domains are no longer registered.
+    List<String> unregistered =
+        listed && directory.guest(name).isPresent() ? List.of() : domains.search(name);
+    if (listed && !(unregistered.size() == 1 && usesPools(unregistered.getFirst()))) {
       return addRegistered(name);
     }
-    LibvirtDomains domains = new LibvirtDomains(context);
-    List<String> unregistered = domains.search(name);
     if (unregistered.size() == 1) {
       return addDomain(VmAddresses.domain(unregistered.getFirst()), null, List.of());
     }
@@ -164,17 +175,22 @@ final class DomainAdoptions {
         "List the VMs and domains: varve vm list");
   }
 
+  private boolean usesPools(String address) {
+    return context.internals().mirrors().domain(address).filter(Mirrors.Domain::inPools).isPresent();
+  }
+
   /// Leaves mirrored and served VMs, plain QEMU, and disks that were excluded as they are.
   private String addRegistered(String name) throws IOException {
     VmView vm = context.internals().rollbacks().inspect(name);
     vm.disks().forEach(disk -> devices.add(disk.device()));
     vm.excluded().forEach(disk -> devices.add(disk.device()));
-    if (!VmAddresses.isLibvirt(vm.address())
+    DiskPlacement placement = context.internals().mirrors().placement(name);
+ if (!VmAddresses.isLibvirt(vm.address())
         || vm.status() == VmStatus.UNREACHABLE
-        || context.internals().mirrors().settings(name).isPresent()) {
+        || placement == DiskPlacement.MIRRORED) {
       return name;
     }
-    String pool = VmResults.pools(vm).stream().findFirst().orElse(null);
+    String pool = placement.isInPlace() ? null : VmResults.pools(vm).stream().findFirst().orElse(null);
     if (pool != null
         && context.internals().poolsWithoutSpace().stream()
             .noneMatch(each -> each.name().equals(pool) && AdoptionPool.canAdopt(each))) {
@@ -199,7 +215,7 @@ final class DomainAdoptions {
             .map(VmBackup.Source::device)
             .filter(device -> stored.contains(device) || once.contains(device))
             .toList();
-    List<Path> images = images(sources, exclude);
+    List<Path> images = AdoptionPool.images(sources, exclude);
     Path outside = images.stream().filter(this::isOutsidePools).findFirst().orElse(null);
     AdoptionPool pool = own;
     if (pool == null) {
@@ -217,13 +233,8 @@ final class DomainAdoptions {
     }
     VmAdoptSpec spec = new VmAdoptSpec(address, null, pool.name(), exclude, false, true);
     Path directory = pool.newDirectory();
-    Relocation preview =
-        directory == null
-            ? context.varve().relocations().adopt(spec)
-            : context
-                .internals()
-                .previewAdoption(spec, Objects.requireNonNull(directory.getParent()));
-    String vm = Objects.requireNonNull(preview.vm());
+    Relocation preview = pool.preview(spec, context);
+String vm = Objects.requireNonNull(preview.vm());
     String manager =
         own != null
             ? null
@@ -279,22 +290,6 @@ final class DomainAdoptions {
         .noneMatch(pool -> image.startsWith(pool.path()));
   }
 
-  private static List<Path> images(List<VmBackup.Source> sources, List<String> exclude)
-      throws IOException {
-    List<Path> images = new ArrayList<>();
-    for (VmBackup.Source source : sources) {
-      if (source.kind() == VmBackup.Kind.DISK
-          && !exclude.contains(source.device())
-          && source.description().startsWith("/")) {
-        Path file = Path.of(source.description()).toRealPath();
-        if (Files.isRegularFile(file)) {
-          images.add(file);
-        }
-      }
-    }
-    return images;
-  }
-
   private static boolean moves(DomainAdoption adoption) {
     return !adoption.report().disks().isEmpty();
   }
@@ -312,7 +307,10 @@ final class DomainAdoptions {
   private Stream<DomainAdoption> pending() {
     return steps.stream()
         .map(Step::preview)
-        .filter(each -> context.internals().poolsOfVm(each.vm()).isEmpty());
+        .filter(each -> context.internals().poolsOfVm(each.vm()).isEmpty() || hasBackupsOnly(each.vm())); }
+
+  private boolean hasBackupsOnly(String vm) {
+ return !context.internals().mirrors().placement(vm).hasLocalStates();
   }
 
   /// Refuses a name that a new snapshot could not have after the adoptions.
@@ -342,12 +340,13 @@ final class DomainAdoptions {
   /// Refuses clones that would be refused after the adoptions.
   ///
   /// @param snapshot null if the request takes one
-  void requireClonable(CloneVm request, @Nullable String snapshot, List<String> names) {
+  void requireClonable(CloneVm request, @Nullable String snapshot, List<String> names) throws IOException {
     for (DomainAdoption original :
         pending().filter(each -> each.vm().equals(request.vm())).toList()) {
       if (snapshot != null
           && !original.report().disks().stream()
-              .allMatch(disk -> disk.snapshots().contains(snapshot))) {
+              .allMatch(disk -> disk.snapshots().contains(snapshot))
+          && !(hasBackupsOnly(original.vm()) && StateFetch.find(context, original.vm(), snapshot) != null)) {
         throw new NotFoundException(
             ProblemCode.SNAPSHOT_NOT_FOUND,
             "domain '%s' has no snapshot '%s'".formatted(original.vm(), snapshot),
@@ -378,13 +377,17 @@ final class DomainAdoptions {
     }
   }
 
+  interface Request<R> {
+    R run() throws IOException;
+  }
+
   /// Runs the adoptions, and then the request. A failure reports the adoptions that stay.
-  <R> R runBefore(Supplier<R> request) throws IOException {
+  <R> R runBefore(Request<R> request) throws IOException {
     try {
       for (Step step : steps) {
         adopt(step);
       }
-      return request.get();
+      return request.run();
     } catch (IOException | VarveException | ApiException e) {
       if (done.isEmpty()) {
         throw e;

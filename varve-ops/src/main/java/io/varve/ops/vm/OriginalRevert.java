@@ -1,6 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.engine.AlreadyExistsException;
+import io.varve.ops.auth.Authorization;
+import io.varve.api.vm.ImageAction;
+import io.varve.engine.text.Names;
+import io.varve.api.Permission;
+import io.varve.ops.recovery.Replacement;
+import java.util.stream.Stream;
+import io.varve.api.vm.TimelineState;
+import io.varve.engine.model.VmSnapshotView;
+
 import io.varve.api.ApiException;
 import io.varve.api.recovery.RestoreVm;
 import io.varve.api.recovery.RestoreVmBuilder;
@@ -35,21 +45,15 @@ final class OriginalRevert {
   private final Timeline.@Nullable Copy copy;
 
   OriginalRevert(RevertVm request, OperationContext context) throws IOException {
-    if (request.restart() || request.resume() || request.keepAs() != null || request.discard()) {
+    if (request.resume() || request.discard() || request.keepDefinition()) {
       throw ApiException.usage(
-          "`toOriginal` excludes `restart`, `resume`, `keepAs` and `discard`",
-          "omit them, and shut the VM down; its present state is always kept");
+          "`resume`, `discard` and `keepDefinition` need a VM whose disks are in a pool",
+          "omit them; the present state is always kept");
     }
-    if (request.keepDefinition()) {
-      throw ApiException.usage("`toOriginal` excludes `keepDefinition`", "omit one of them");
-    }
+    Authorization.require(context.caller(), Permission.ADMINISTER, "a write to images outside the pools");
     this.request = request;
     this.context = context;
     this.vm = VmHandlers.audited(context.internals().rollbacks().inspect(request.vm()), context);
-    if (context.internals().mirrors().settings(vm.name()).isEmpty()) {
-      throw ApiException.usage(
-          "the disks of VM '%s' were not left in place".formatted(vm.name()), "omit `toOriginal`");
-    }
     this.pool = context.internals().restores().placeOf(vm.name()).pool();
     boolean local =
         request.fetchFrom() == null
@@ -57,8 +61,9 @@ final class OriginalRevert {
                 .flatMap(
                     disk -> context.varve().snapshots().list(DiskAddress.parseDisk(disk)).stream())
                 .anyMatch(each -> each.name().equals(request.snapshot()));
-    this.copy =
-        local ? null : new Timeline(context, vm, request.fetchFrom()).find(request.snapshot());
+        Timeline timeline = local ? null : new Timeline(context, vm, request.fetchFrom());
+    this.copy = timeline == null ? null : timeline.find(request.snapshot());
+    requireFree(request.keepAs(), timeline);
     if (!local && copy == null) {
       throw new NotFoundException(
           ProblemCode.SNAPSHOT_NOT_FOUND,
@@ -68,6 +73,20 @@ final class OriginalRevert {
                   vm.name(),
                   request.snapshot()),
           "See where each snapshot is stored: varve vm show " + vm.name());
+    }
+  }
+
+  private void requireFree(@Nullable String name, @Nullable Timeline timeline) {
+    if (name != null
+        && Stream.concat(
+                vm.snapshots().stream().map(VmSnapshotView::name),
+                Stream.ofNullable(timeline).flatMap(it -> it.result().states().stream()).map(TimelineState::name))
+            .anyMatch(Names.check("snapshot", name)::equals)
+        && Replacement.interrupted(vm.name(), context).isEmpty()) {
+      throw new AlreadyExistsException(
+          ProblemCode.SNAPSHOT_EXISTS,
+          "VM '%s' already has a backup or snapshot '%s'".formatted(vm.name(), name),
+          "Choose another name.");
     }
   }
 
@@ -89,9 +108,17 @@ final class OriginalRevert {
             .trustDefinition(request.trustDefinition())
             .exclude(request.exclude())
             .allowDamage(request.allowDamage())
+            .restart(request.restart())
             .dryRun(dryRun)
             .build(),
-        context);
+        context,
+        spec -> spec.toBuilder().keepAs(request.keepAs()).build());
+  }
+
+  private VmRevertEffect effect() {
+    return request.restart() && Replacement.restarts(vm.name(), context)
+        ? VmRevertEffect.RESTART
+        : VmRevertEffect.NONE;
   }
 
   VmRevertPreview preview() throws IOException {
@@ -99,9 +126,7 @@ final class OriginalRevert {
     return new VmRevertPreview(
         vm.name(),
         plan.snapshot(),
-        VmRevertEffect.NONE,
-        true,
-        0,
+        effect(), true, 0,
         null,
         0,
         plan.changes(),
@@ -117,19 +142,17 @@ final class OriginalRevert {
 
   RevertedVm run() throws IOException {
     Stopwatch time = Stopwatch.start();
+    VmRevertEffect effect = effect();
     RestoredVm restored = restore(false);
+    boolean saved = restored.images().stream().anyMatch(each -> each.action() == ImageAction.OVERWRITE);
     return new RevertedVm(
         VmResults.of(context.varve().vms().show(vm.name()), context.varve()),
         List.of(),
         List.of(),
-        VmRevertEffect.NONE,
-        false,
-        false,
+        effect, false, false,
         Map.of(),
         List.of(),
-        List.of(),
-        null,
-        time.micros(),
+        List.of(), saved ? request.keepAs() : null, time.micros(),
         restored.changes(),
         restored.images());
   }

@@ -149,6 +149,21 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
     if (refusal != null) {
       throw refusal;
     }
+        String name = fetch(context, vm, copy, request.resume());
+    return request.toBuilder().snapshot(name).fetchFrom(null).build();
+  }
+
+  /// The nearest copy of a state of a VM; null if no destination has it, or there is no such VM.
+  static Timeline.@Nullable Copy find(OperationContext context, String vm, String snapshot)
+      throws IOException {
+    return context.internals().vmDirectory().find(vm).isEmpty()
+        ? null
+        : new Timeline(context, context.internals().rollbacks().inspect(vm), null).find(snapshot);
+  }
+
+  /// Returns the name that the state has as a snapshot of the VM.
+  static String fetch(OperationContext context, VmView vm, Timeline.Copy copy, boolean memory)
+      throws IOException {
     Destination from = copy.from();
     String name;
     try (ReplicaReader reader =
@@ -160,11 +175,11 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
               .internals()
               .restores()
               .histories()
-              .fetch(vm, reader, copy.state(), request.resume());
+              .fetch(vm, reader, copy.state(), memory);
     }
     context.warn(
         "@%s was fetched from %s; the local snapshot expires in %d days"
             .formatted(name, from, Histories.FETCHED_FOR.toDays()));
-    return request.toBuilder().snapshot(name).fetchFrom(null).build();
+ return name;
   }
 }

@@ -130,12 +130,11 @@ final class Timeline {
   }
 
   private void read(Destination from) throws IOException {
-    try (ReplicaReader reader = ReplicaLinks.read(context, from, true)) {
-      add(from, reader.list());
-    }
-    if (from.isRepository() && context.internals().mirrors().settings(vm.name()).isPresent()) {
-      try (ReplicaReader saved = RepositoryAccess.readSaved(context, from.name())) {
-        add(from, saved.list());
+    if (from.isRepository()) {
+      RepositoryAccess.listWithSaved(context, from.name()).forEach(each -> add(from, each));
+    } else {
+      try (ReplicaReader reader = ReplicaLinks.read(context, from, true)) {
+        add(from, reader.list());
       }
     }
     sources.add(new TimelineSource(from.toString(), null, null));
@@ -188,6 +187,11 @@ final class Timeline {
 
   /// The nearest copy of a state; null if all destinations have answered, and none has it.
   @Nullable Copy find(String selector) {
+    return copies(selector).stream().findFirst().orElse(null);
+  }
+
+  /// All copies of a state, nearest first.
+  List<Copy> copies(String selector) {
     List<Entry> found =
         entries.stream()
             .filter(each -> !each.copies.isEmpty())
@@ -202,7 +206,7 @@ final class Timeline {
               .collect(Collectors.joining(", ", "Name one of: ", ".")));
     }
     if (!found.isEmpty()) {
-      return found.getFirst().copies.firstEntry().getValue();
+      return List.copyOf(found.getFirst().copies.values());
     }
     for (TimelineSource source : sources) {
       if (source.problem() != null) {
@@ -211,8 +215,8 @@ final class Timeline {
             "VM '%s' has no snapshot '%s', and %s was not searched: %s"
                 .formatted(vm.name(), selector, source.to(), source.problem()),
             Objects.requireNonNullElse(source.cure(), ""));
-      }
+            }
     }
-    return null;
+    return List.of();
   }
 }

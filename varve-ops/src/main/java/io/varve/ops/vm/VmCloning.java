@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.api.vm.CloneVmBuilder;
+import io.varve.engine.ProblemCode;
+import io.varve.ops.pool.RecordsPool;
+
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.export.AttachDisk;
@@ -44,34 +48,41 @@ final class VmCloning {
   static ClonedVms create(CloneVm request, OperationContext context) throws IOException {
     if (request.targetPool() != null) {
       Authorization.requirePool(context.caller(), request.targetPool());
+ RecordsPool.requireOther(request.targetPool(), context);
     }
     CloneSeries series = CloneSeries.of(request, context);
-    DirectJobs.requireLocal(
-        context,
-        request.vm(),
-        request.snapshot(),
-        "clone",
-        (from, backup) ->
-            "varve vm restore %s/%s@%s --as %s --pool %s"
-                    .formatted(
-                        from,
-                        request.vm(),
-                        backup,
-                        series.all().getFirst(),
-                        Objects.requireNonNullElseGet(
-                            request.targetPool(), () -> DirectJobs.poolForDisks(context)))
-                + DirectJobs.connection(context, request.vm()));
-    Seeds seeds = seeds(request, series.all(), context);
+    VmJobs.of(request.vm(), context).requireClonable(request);
+Seeds seeds = seeds(request, series.all(), context);
     DomainAdoptions adoptions =
         DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);
     CloneVm named = request.withVm(adoptions.vms().getFirst());
-    if (request.targetPool() == null) {
-      new BackupPoolGuard(context).checkClone(named.vm(), request.instant());
+    if (request.targetPool() == null && !adoptions.isPending(named.vm())) { new BackupPoolGuard(context).checkClone(named.vm(), request.instant());
     }
     adoptions.requireClonable(named, named.snapshot(), series.added());
     return adoptions
-        .runBefore(() -> create(named, series.added(), seeds, context))
+        .runBefore(() -> createOrFetch(named, series.added(), seeds, context))
         .withAdoption(adoptions.of(named.vm()));
+  }
+
+  /// A state that only a destination has is fetched first.
+  private static ClonedVms createOrFetch(
+      CloneVm request, List<String> names, @Nullable Seeds seeds, OperationContext context)
+      throws IOException {
+    try {
+      return create(request, names, seeds, context);
+    } catch (NotFoundException e) {
+      String snapshot = request.snapshot();
+      Timeline.Copy copy =
+          snapshot == null || e.code() != ProblemCode.SNAPSHOT_NOT_FOUND
+              ? null
+              : StateFetch.find(context, request.vm(), snapshot);
+      if (copy == null || context.internals().mirrors().placement(request.vm()).isInPlace()) {
+        throw e;
+      }
+      String fetched =
+          StateFetch.fetch(context, context.internals().rollbacks().inspect(request.vm()), copy, false);
+      return create(CloneVmBuilder.builder(request).snapshot(fetched).build(), names, seeds, context);
+    }
   }
 
   /// Checks the seeds of all these clones; null if they are exact copies.

@@ -132,10 +132,10 @@ public final class VmHandlers {
     handlers.add(VmOperations.PREVIEW_DELETE, (q, context) -> VmDeleting.of(q, context).preview());
     handlers.add(
         VmOperations.DELETE_SNAPSHOT,
-        (q, context) -> VmDeleting.of(DirectJobs.requireDeletable(q, context), context).run());
+        (q, context) -> VmJobs.of(q.vm(), context).delete(q));
     handlers.add(
         VmOperations.PREVIEW_DELETE_SNAPSHOT,
-        (q, context) -> VmDeleting.of(DirectJobs.requireDeletable(q, context), context).preview());
+        (q, context) -> VmJobs.of(q.vm(), context).previewDelete(q));
   }
 
   /// Names the VM's pools in the audit record.
@@ -232,48 +232,16 @@ public final class VmHandlers {
                 Quiescing.AUTO, request.memory(), null, request.force(), kind, allExcept),
             request.quiesce(),
             request.freezeTimeout());
-    if (DirectJobs.isDirect(context, request.vm())) {
-      return DirectJobs.snapshot(request, spec, remark, context);
-    }
-    DomainAdoptions adoptions =
-        DomainAdoptions.plan(List.of(request.vm()), request.adopt(), request.exclude(), context);
-    adoptions.requireFreeSnapshot(request.name());
-    adoptions.requireComplete();
-    String vm = adoptions.vms().getFirst();
-    VmSnapshotOutcome taken =
-        adoptions.runBefore(() -> {
-          VmMoves.fetch(context, vm, false);
-          return context.varve().vms().snapshot(vm, request.name(), spec, Set.of(), remark);
-        });
-    return VmSnapshotResults.of(taken, spec, remark, adoptions.of(vm), context);
+    return VmJobs.of(request.vm(), context).snapshot(request, spec, remark);
   }
 
   static VmRevertPreview previewRevert(RevertVm request, OperationContext context)
       throws IOException {
-    if (request.toOriginal()) {
-      return new OriginalRevert(request, context).preview();
-    }
-    DirectJobs.requireRevertible(request, context);
-    VmMoves.requireReachable(context, request.vm());
-    VmReverts revert = new VmReverts(request, context);
-    VmRevertPreview preview = revert.preview();
-    if (preview.effect() != VmRevertEffect.REFUSED) {
-      revert.bitmaps().report(context);
-    }
-    return preview;
+    return VmJobs.of(request.vm(), context).previewRevert(request);
   }
 
   static RevertedVm revert(RevertVm request, OperationContext context) throws IOException {
-    if (request.toOriginal()) {
-      return new OriginalRevert(request, context).run();
-    }
-    DirectJobs.requireRevertible(request, context);
-    VmMoves.fetch(context, request.vm(), false);
-    VmReverts revert = new VmReverts(request, context).withSnapshot();
-    BitmapWarnings bitmaps = revert.bitmaps();
-    RevertedVm reverted = revert.run();
-    bitmaps.report(context);
-    return reverted;
+    return VmJobs.of(request.vm(), context).revert(request);
   }
 
   static Vm start(VmRequest request, OperationContext context) {

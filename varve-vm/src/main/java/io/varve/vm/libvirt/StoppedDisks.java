@@ -104,7 +104,7 @@ final class StoppedDisks implements VmBackup.Reading {
       throw new VmException(
           "disk %s cannot be opened: %s is missing".formatted(device, top),
           "If its storage is not mounted, mount it. To get a lost image back from a snapshot: varve"
-              + " vm revert VM@SNAPSHOT --to-original");
+              + " vm revert VM@SNAPSHOT");
     }
     VmStorage.Drive drive = DomainStorage.drive(disk, top, definition);
     List<Path> paths = new ArrayList<>(List.of(top));

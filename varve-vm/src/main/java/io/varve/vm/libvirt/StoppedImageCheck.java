@@ -46,7 +46,7 @@ final class StoppedImageCheck {
         encrypted
             ? "Repair it with qemu-img, or restore a copy of the VM: varve vm restore SOURCE/VM"
                 + " --as NAME --pool POOL"
-            : "Restore a snapshot, which keeps the damaged file: varve vm revert VM@SNAPSHOT --to-original. Or copy what is readable, and give the VM that image: qemu-img convert --salvage -f %s -O qcow2 %s %s"
+            : "Restore a snapshot, which keeps the damaged file: varve vm revert VM@SNAPSHOT. Or copy what is readable, and give the VM that image: qemu-img convert --salvage -f %s -O qcow2 %s %s"
                 .formatted(
                     ShellWord.of(DomainStorage.format(disk)),
                     ShellWord.of(top),

@@ -43,6 +43,14 @@ public record FormerFiles(
     return ROWS.in(tx, pool).get(disk).map(FormerFiles::files).orElse(List.of());
   }
 
+  /// The disks of a pool that have had an image.
+  public static List<DiskRow> having(CatalogTx tx, UUID pool, Path file) {
+    return ROWS.in(tx, pool).list().stream()
+        .filter(row -> row.files.contains(file.normalize().toString()))
+        .flatMap(row -> tx.disk(row.disk).stream())
+        .toList();
+  }
+
   public static boolean contains(Context context, DiskRow disk, Path file) throws IOException {
     for (Path former : of(context, disk)) {
       if (former.equals(file.normalize())

@@ -214,6 +214,11 @@ public final class VmCatalog {
         .isPresent();
   }
 
+  /// See [io.varve.engine.view.Mirrors#bitmapsBeforeAdoption].
+  public Optional<Boolean> bitmapsBeforeAdoption(String name) throws IOException {
+    return connections.find(name).map(VmConnection::directBitmaps);
+  }
+
   /// Records which disks a VM has now.
   public void recordDisks(String name, List<String> disks) throws IOException {
     publisher().recordDisks(connection(name), disks);

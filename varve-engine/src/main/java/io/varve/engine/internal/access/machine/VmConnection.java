@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 /// @param mirrors null unless its disks stay outside the pools
 /// @param detached the ids of protected disks that have left the VM, until the user accepts that
 /// @param follows the VM had its domain's name when that was renamed, so its name is not a label
+/// @param directBitmaps [Mirrors.Settings#bitmaps] of the direct backups that it had before its
+///   adoption; null if it had none
 record VmConnection(
     String name,
     @Nullable String address,
@@ -36,46 +38,52 @@ record VmConnection(
     @Nullable String schedule,
     Mirrors.@Nullable Settings mirrors,
     List<UUID> detached,
-    boolean follows) {
+    boolean follows,
+    @Nullable Boolean directBitmaps) {
   private static final String NO_ID = "-";
 
   static VmConnection named(String name) {
-    return new VmConnection(name, null, null, null, List.of(), null, null, null, List.of(), false);
+    return new VmConnection(name, null, null, null, List.of(), null, null, null, List.of(), false, null);
   }
 
   VmConnection withAddress(@Nullable String changed, @Nullable String newIdentity) {
     return new VmConnection(
-        name, changed, id, newIdentity, pools, disks, schedule, mirrors, detached, follows);
+        name, changed, id, newIdentity, pools, disks, schedule, mirrors, detached, follows, directBitmaps);
   }
 
   VmConnection withRows(UUID rows, List<VmRow.Pool> in) {
     return new VmConnection(
-        name, address, rows, identity, in, disks, schedule, mirrors, detached, follows);
+        name, address, rows, identity, in, disks, schedule, mirrors, detached, follows, directBitmaps);
   }
 
   VmConnection withDisks(@Nullable List<RecordedDisk> changed) {
     return new VmConnection(
-        name, address, id, identity, pools, changed, schedule, mirrors, detached, follows);
+        name, address, id, identity, pools, changed, schedule, mirrors, detached, follows, directBitmaps);
   }
 
   VmConnection withSchedule(@Nullable String changed) {
     return new VmConnection(
-        name, address, id, identity, pools, disks, changed, mirrors, detached, follows);
+        name, address, id, identity, pools, disks, changed, mirrors, detached, follows, directBitmaps);
   }
 
   VmConnection withMirrors(Mirrors.@Nullable Settings changed) {
     return new VmConnection(
-        name, address, id, identity, pools, disks, schedule, changed, detached, follows);
+        name, address, id, identity, pools, disks, schedule, changed, detached, follows, directBitmaps);
   }
 
   VmConnection withDetached(List<UUID> changed) {
     return new VmConnection(
-        name, address, id, identity, pools, disks, schedule, mirrors, changed, follows);
+        name, address, id, identity, pools, disks, schedule, mirrors, changed, follows, directBitmaps);
+  }
+
+  VmConnection withDirectBitmaps(@Nullable Boolean changed) {
+    return new VmConnection(
+        name, address, id, identity, pools, disks, schedule, mirrors, detached, follows, changed);
   }
 
   VmConnection following() {
     return new VmConnection(
-        name, address, id, identity, pools, disks, schedule, mirrors, detached, true);
+        name, address, id, identity, pools, disks, schedule, mirrors, detached, true, directBitmaps);
   }
 
   String encode() {
@@ -85,7 +93,7 @@ record VmConnection(
             .with("removed", address == null ? true : null)
             .with("id", id)
             .with("uuid", identity)
-            .with("follows", follows ? true : null)
+            .with("follows", follows ? true : null).with("direct-bitmaps", directBitmaps)
             .withList("pools", pools.stream().map(pool -> pool.id() + ":" + pool.name()).toList())
             .with("schedule", schedule);
     if (disks != null) {
@@ -142,7 +150,7 @@ record VmConnection(
                 args.flag("mirror-plain"),
                 args.flag("mirror-direct")),
         list(args, "detached").stream().map(UUID::fromString).toList(),
-        args.flag("follows"));
+        args.flag("follows"), args.textOrNull("direct-bitmaps") == null ? null : args.flag("direct-bitmaps"));
   }
 
   /// A source may contain the separator of a list.

@@ -23,6 +23,15 @@ public interface VmProtection {
   /// disk. Idempotent.
   void end(String vm, List<ResolvedDisk> disks) throws IOException;
 
+  /// The [#parts] that [#endReplication] keeps.
+  List<String> keptParts(String vm) throws IOException;
+
+  /// Like [#end], but the VM keeps its boot tests and its backups to repositories.
+  void endReplication(String vm, List<ResolvedDisk> disks) throws IOException;
+
+  /// Lets a disk continue the backups of the one whose place it takes in a VM. Idempotent.
+  void passOn(String vm, ResolvedDisk from, ResolvedDisk to) throws IOException;
+
   /// Ends the replication of a disk that leaves a VM, unless another VM has it. Its replicas and
   /// backups stay. Idempotent.
   void release(String vm, ResolvedDisk disk) throws IOException;

@@ -239,4 +239,35 @@ public final class VmPublisher {
   public void clearMirrors(String name) throws IOException {
     connections.write(connections.find(name).orElseThrow().withMirrors(null));
   }
+
+
+  /// Changes a VM between direct backups and disks in pools, in one atomic write of its connection.
+  ///
+  /// @param direct null if the disks are its own
+  public void changePlacement(String name, Mirrors.@Nullable Settings direct, List<String> disks)
+      throws IOException {
+    VmConnection known = connections.find(name).orElseThrow();
+    Mirrors.Settings before = known.mirrors();
+    VmConnection changed =
+        known
+            .withMirrors(direct)
+            .withDirectBitmaps(before == null ? null : before.bitmaps())
+            .withDisks(resolve(disks));
+    connections.write(changed);
+    tryPublish(changed);
+  }
+
+  /// Gives a VM another ID. The connection holds its disks and its schedule while it has no rows.
+  public void changeId(String name, UUID id) throws IOException {
+    VmConnection known = connections.find(name).orElseThrow();
+    VmRecord record = catalog.record(known);
+    VmConnection pending =
+        known.withDisks(catalog.disks(known)).withSchedule(catalog.schedule(name).orElse(null));
+    connections.write(pending);
+    rows.delete(Objects.requireNonNull(known.id()), name, record.rows().keySet());
+    context.step("vm-record", "identify");
+    VmConnection changed = pending.withRows(id, List.of());
+    connections.write(changed);
+    tryPublish(changed);
+  }
 }

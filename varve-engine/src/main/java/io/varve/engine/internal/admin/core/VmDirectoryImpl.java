@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.core;
 
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.store.lifecycle.GenerationRow;
+import io.varve.engine.view.Mirrors;
+import java.nio.file.Path;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
+import io.varve.engine.view.StoredExclusions;
+
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Schedules;
 import io.varve.engine.internal.access.machine.RegisteredVm;
@@ -54,6 +61,33 @@ public final class VmDirectoryImpl implements VmDirectory {
   @Override
   public Optional<UUID> id(String vm) {
     return Problems.guard(() -> catalog.isVisible(vm) ? catalog.id(vm) : Optional.empty());
+  }
+
+  @Override
+  public boolean isTaken(UUID id) {
+    return Problems.guard(() -> catalog.listedName(id)).isPresent();
+  }
+
+  /// The id changes last, so that an interrupted call is repeated.
+  @Override
+  public void continueHistory(String vm, Map<String, String> disks, History history) {
+    Problems.guard(() -> {
+      catalog.requireComplete(vm);
+      disks.forEach((device, address) -> {
+        DiskRow disk = new Resolver(context).disk(DiskAddress.parseDisk(address)).disk();
+        GenerationRow.raise(context, disk, history.generation() + 1, false);
+        Optional.ofNullable(history.disks().get(device))
+            .ifPresent(id -> PredecessorRow.add(context, disk, List.of(id)));
+      });
+      Path home = context.config().home();
+      List<Mirrors.Exclusion> excluded =
+          new StoredExclusions(home, catalog.id(vm).orElseThrow()).read();
+      if (!excluded.isEmpty()) {
+        new StoredExclusions(home, history.vm()).write(excluded);
+      }
+      catalog.publisher().changeId(vm, history.vm());
+      return true;
+    });
   }
 
   @Override

@@ -31,6 +31,9 @@ import java.util.function.Predicate;
 
 /// Implements [VmProtection].
 public final class VmProtectionImpl implements VmProtection {
+  private static final String BACKUPS = "backups to ";
+  private static final String REPLICATION = "replication to ";
+
   private final Context context;
   private final ReplicaHolds holds;
   private final VmCatalog vms;
@@ -62,7 +65,7 @@ public final class VmProtectionImpl implements VmProtection {
     disks.forEach(disk -> replicas(disk).forEach(row -> destinations.add(row.destination())));
     for (String to : destinations) {
       parts.add(
-          (Destination.repositoryIn(to).isPresent() ? "backups to " : "replication to ")
+ (Destination.repositoryIn(to).isPresent() ? BACKUPS : REPLICATION)
               + (HiddenPools.hides(context, to) ? HiddenPools.PLACEHOLDER : to));
     }
     if (!bootTests.subjectsOf(vm).isEmpty()) {
@@ -89,7 +92,31 @@ public final class VmProtectionImpl implements VmProtection {
   @Override
   public void end(String vm, List<ResolvedDisk> disks) throws IOException {
     bootTests.unschedule(vm);
-    List<FollowFiles.Follow> ending = follows(vm, disks);
+    end(vm, disks, follows(vm, disks));
+  }
+
+  @Override
+  public List<String> keptParts(String vm) throws IOException {
+    return parts(vm, List.of()).stream().filter(part -> !part.startsWith(REPLICATION)).toList();
+  }
+
+  @Override
+  public void endReplication(String vm, List<ResolvedDisk> disks) throws IOException {
+    List<FollowFiles.Follow> ending = new ArrayList<>(follows(vm, disks));
+    ending.removeIf(
+        each -> each.disk() == null && Destination.repositoryIn(each.destination()).isPresent());
+    end(vm, disks, ending);
+  }
+
+  @Override
+  public void passOn(String vm, ResolvedDisk from, ResolvedDisk to) throws IOException {
+    List<String> followed = destinations(vm);
+    new BackupSuccession(context, from.disk(), to.disk())
+        .run(each -> followed.contains(each) && Destination.repositoryIn(each).isPresent());
+  }
+
+  private void end(String vm, List<ResolvedDisk> disks, List<FollowFiles.Follow> ending)
+      throws IOException {
     List<String> ofVm = destinations(vm);
     for (ResolvedDisk disk : recordedDisks(vm)) {
       forgetReplicas(disk, ofVm::contains);

@@ -274,7 +274,7 @@ public final class CopiesImpl implements Replicas {
             && !history.isAhead()
             && !row.position().pending();
     ReplicationRow.Direct direct =
-        MirrorRow.isDirect(dependencies.context(), found.disk()) ? row.position().direct() : null;
+        base == null ? row.position().direct() : null;
     if (direct != null) {
       current = replication.isCurrent(found, direct.taken());
       missing.clear();

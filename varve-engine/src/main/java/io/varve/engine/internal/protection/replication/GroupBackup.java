@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication;
 
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
+
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
@@ -212,7 +214,7 @@ record GroupBackup(
               snapshot,
               listed.snapshots(),
               disk.disk().family(),
-              !dependencies.context().read(tx -> Beneath.of(tx, disk.disk())).isEmpty()));
+              !dependencies.context().read(tx -> Beneath.of(tx, disk.disk())).isEmpty(), PredecessorRow.of(dependencies.context(), disk.disk())));
     }
     List<BackupTarget.Disk> disks = List.copyOf(bySnapshot.values());
     VmView vm = group.vm();

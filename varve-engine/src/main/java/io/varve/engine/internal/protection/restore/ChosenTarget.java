@@ -65,7 +65,7 @@ record ChosenTarget(RestoreTarget target, Restores.Spec spec) {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,
           "VM '%s' already exists".formatted(spec.name()),
-          "To restore its definition and firmware state over it, add --to-original.");
+          "To restore its definition and firmware state over it, add --replace.");
     }
     return new ChosenTarget(target, spec);
   }

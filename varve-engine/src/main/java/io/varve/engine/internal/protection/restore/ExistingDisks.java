@@ -80,7 +80,7 @@ final class ExistingDisks implements RestoreTarget {
         RestorePoint.select(
             inventory,
             attempt.spec(),
-            ReplicaVm.withId(inventory, attempt.spec(), vm.id()),
+            BackedUpDomain.find(attempt, connector.catalog().require(vm.name()), vm.id()),
             earlier == null ? null : earlier.snapshot());
     List<Restores.Disk> matched =
         vm.match(inventory, point.disks(), earlier == null ? List.of() : earlier.disks());
@@ -134,9 +134,11 @@ final class ExistingDisks implements RestoreTarget {
   @Override
   public void check(Steps steps) throws IOException {
     if (!hasFormerState(steps)) {
-      return;
+            return;
     }
-    owner.requireOff();
+    if (!spec.willStop()) {
+      owner.requireOff();
+    }
     if (owner instanceof ReplacedVm vm) {
       vm.requireSupported(spec.mode());
       disks.check();

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
+
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -234,7 +236,7 @@ record HistoriesImpl(Context context, ReplicationDependencies replication, Engin
       ReplicaDisk replica = member.replica;
       ResolvedDisk disk =
           Stream.concat(
-                  disks.stream().filter(each -> each.disk().id().equals(replica.source())),
+                  disks.stream().filter(each -> PredecessorRow.continues(context, each.disk(), replica.source())),
                   disks.stream().filter(each -> each.disk().name().equals(replica.name())))
               .findFirst()
               .orElse(null);

@@ -150,7 +150,7 @@ final class MirroredImages extends OriginalImages {
   private void save(
       OriginalWriter writer, SequencedMap<Entry, DiskAddress> images, OriginalWriter.State state)
       throws IOException {
-    String name = disks.freeName(KEPT, vm.mirrors());
+    String name = disks.freeName(keptName(), vm.mirrors());
     writer.save(images, name, state);
     context.step("restore", "saved");
     images

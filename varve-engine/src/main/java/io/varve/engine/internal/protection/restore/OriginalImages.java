@@ -119,6 +119,11 @@ abstract sealed class OriginalImages implements RestoreTarget
             && layout.entries().stream().allMatch(layout::isKept);
   }
 
+  /// Begins the name of the saved state.
+  String keptName() {
+    return Objects.requireNonNullElse(spec.keepAs(), KEPT);
+  }
+
   boolean vmExists() {
     return vm.isRegistered() || vm.exists();
   }
@@ -274,7 +279,7 @@ abstract sealed class OriginalImages implements RestoreTarget
   }
 
   private List<Action> inspect() throws IOException {
-    if (!onlyMirrors) {
+        if (!onlyMirrors && !spec.willStop()) {
       vm.requireOff();
     }
     return layout.inspect(begun(), attempt.earlier() != null);
@@ -489,7 +494,7 @@ abstract sealed class OriginalImages implements RestoreTarget
       throw new RefusedException(
           ProblemCode.CONFLICT,
           "the images of VM '%s' may be partly restored".formatted(row.vm()),
-          "Continue: varve vm restore --resume %s. Or choose another snapshot, such as the former state, whose name starts with %s and which 'varve vm show %1$s' lists: varve vm revert %1$s@NAME --to-original. To keep the images as they are, first run: rm %s"
+          "Continue: varve vm restore --resume %s. Or choose another snapshot, such as the former state, whose name starts with %s and which 'varve vm show %1$s' lists: varve vm revert %1$s@NAME. To keep the images as they are, first run: rm %s"
               .formatted(row.vm(), KEPT, ShellWord.of(guard.get().record().toString())));
     }
     release(dependencies, row);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
+
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -85,8 +87,7 @@ final class OriginalVm {
             exists ? images.present() : List.of(),
             definition == null ? List.of() : images.stored(definition, isTrusted()),
             isTrusted(),
-            spec.trusted(),
-            spec.keep());
+            spec.trusted(), spec.keep(), spec.willStop(), otherSources());
   }
 
   private @Nullable RegisteredVm registered() throws IOException {
@@ -125,6 +126,16 @@ final class OriginalVm {
     return known;
   }
 
+  /// Where the VM has had its disks that the snapshot lacks.
+  private Set<String> otherSources() {
+    Set<DiskAddress> restored =
+        point.disks().stream().map(disk -> disk.address(spec)).collect(Collectors.toSet());
+    return mirrors().stream()
+        .filter(each -> !restored.contains(each))
+        .flatMap(each -> mirror(each).map(MirrorRow::source).stream())
+        .collect(Collectors.toSet());
+  }
+
   /// A request that names another snapshot supersedes a restore that has copied its own. The source
   /// of a backup always names one.
   private RestorePoint select() throws IOException {
@@ -138,7 +149,7 @@ final class OriginalVm {
       return RestorePoint.select(inventory, spec, resumed);
     }
     UUID id = connector.catalog().id(spec.name()).orElseThrow();
-    ReplicaVm source = isOwnSource() ? own(entry, id) : ReplicaVm.withId(inventory, spec, id);
+    ReplicaVm source = isOwnSource() ? own(entry, id) : BackedUpDomain.find(attempt, entry, id);
     RestorePoint selected = RestorePoint.select(inventory, spec, source, resumed);
     List<Restores.Disk> matched = new ArrayList<>();
     for (Restores.Disk disk : selected.disks()) {
@@ -167,7 +178,7 @@ final class OriginalVm {
       throw new NotFoundException(
           ProblemCode.DISK_NOT_FOUND,
           "VM '%s' has lost its mirrors".formatted(spec.name()),
-          "Restore it from a replica or a backup: varve vm restore SOURCE/%s --to-original"
+          "Restore it from a replica or a backup: varve vm restore SOURCE/%s --replace"
               .formatted(spec.name()));
     }
     Set<String> all = mirrors.stream().map(each -> each.disk().name()).collect(Collectors.toSet());
@@ -185,7 +196,7 @@ final class OriginalVm {
   private DiskAddress mirrorOf(ReplicaDisk replica) {
     ResolvedDisk found =
         Stream.concat(
-                mirrors.stream().filter(each -> each.disk().id().equals(replica.source())),
+                mirrors.stream().filter(each -> PredecessorRow.continues(context, each.disk(), replica.source())),
                 mirrors.stream().filter(each -> each.disk().name().equals(replica.name())))
             .findFirst()
             .orElse(null);
@@ -238,7 +249,7 @@ final class OriginalVm {
           ProblemCode.VM_REFUSED,
           "%s@%s has no libvirt definition, so its original images are unknown"
               .formatted(spec.vm(), point.name()),
-          "Name another snapshot, or omit --to-original.");
+          "Name another snapshot, or restore a copy with --pool and --as.");
     }
     return definition;
   }
@@ -256,7 +267,7 @@ final class OriginalVm {
             new RefusedException(
                 ProblemCode.VM_REFUSED,
                 "the definition of %s@%s has no valid UUID".formatted(spec.vm(), point.name()),
-                "Name another snapshot, or omit --to-original."));
+                "Name another snapshot, or restore a copy with --pool and --as."));
   }
 
   /// True if an unregistered domain is this VM. The source can claim any UUID, so the domain must
@@ -282,7 +293,7 @@ final class OriginalVm {
           "domain '%s' has the %s of VM '%s', but is not known to be that VM"
               .formatted(each.name(), named ? "name" : "UUID", spec.name()),
           (candidate ? "If it is, and you trust the source, add --trust-definition. " : "")
-              + "To get the VM beside it, use --as NAME instead of --to-original.");
+              + "To get the VM beside it, restore a copy with --pool and --as.");
     }
     return false;
   }
@@ -388,7 +399,7 @@ final class OriginalVm {
           throw new RefusedException(
               ProblemCode.VM_RUNS,
               "VM '%s' is running".formatted(spec.name()),
-              "Shut it down first.");
+              "Shut it down first, or add --restart.");
         }
       }
     }

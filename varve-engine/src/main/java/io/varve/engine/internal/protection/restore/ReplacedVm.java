@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
+import org.jspecify.annotations.Nullable;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
+
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -141,7 +144,7 @@ final class ReplacedVm implements DiskOwner {
             throw new RefusedException(
                 ProblemCode.VM_RUNS,
                 "VM '%s' is running".formatted(entry.name()),
-                "Shut it down first.");
+                "Shut it down first, or add --restart.");
           }
           ManagedSave saved = vm.managedSave();
           if (saved != null) {
@@ -235,8 +238,7 @@ final class ReplacedVm implements DiskOwner {
     List<RecordedDisk> all = entry.recordedDisks();
     RecordedDisk found =
         Stream.concat(
-                all.stream()
-                    .filter(each -> each.id() != null && each.id().equals(replica.source())),
+                all.stream().filter(each -> continues(each, replica.source())),
                 all.stream().filter(each -> addressOf(each).disk().equals(replica.name())))
             .findFirst()
             .orElseThrow(() -> unmatched(disk));
@@ -247,6 +249,11 @@ final class ReplacedVm implements DiskOwner {
           "Rename it first: varve disk rename %s NEW-NAME".formatted(found.address()));
     }
     return addressOf(found);
+  }
+
+  private boolean continues(RecordedDisk disk, @Nullable UUID source) {
+    return source != null && (source.equals(disk.id())
+        || row(disk).filter(row -> PredecessorRow.continues(context, row, source)).isPresent());
   }
 
   private String deviceOf(RunningVm vm, DiskAddress own, Restores.Disk disk, int index)

@@ -216,7 +216,7 @@ final class StreamedImages extends OriginalImages {
       throws IOException {
     String name;
     try {
-      name = archive.freeName(spec.name(), KEPT);
+      name = archive.freeName(spec.name(), keptName());
       context.step("restore", "save");
       LiveState present = writer.describe(images, name, state);
       try (ReplicaReader saved = archive.save(present)) {
@@ -255,7 +255,7 @@ final class StreamedImages extends OriginalImages {
   private StoreException notSaved(Collection<Entry> images, VarveException cause) {
     List<String> ways = new ArrayList<>();
     ways.add(cause.cure().isEmpty() ? "Remove the cause, and repeat the command." : cause.cure());
-    ways.add("To restore beside the VM instead, replace --to-original with --as NAME --pool POOL.");
+    ways.add("To restore beside the VM instead, use --as NAME --pool POOL.");
     String moves =
         images.stream()
             .map(Entry::file)

@@ -102,6 +102,17 @@ public record PoolDirectory(PoolRow row) {
     }
   }
 
+  /// The directory of the pool that has this layer, unless the file is none or the pool is `known`.
+  public static Optional<Path> unknownAround(Path file, List<PoolRow> known) throws IOException {
+    Path folder = file.getParent();
+    Path root = folder != null && folder.endsWith(LAYERS) ? folder.getParent() : null;
+    if (root == null || layerOf(file).isEmpty() || !PoolFile.isIn(root)) {
+      return Optional.empty();
+    }
+    UUID id = PoolFile.read(root).id();
+    return known.stream().anyMatch(pool -> pool.id().equals(id)) ? Optional.empty() : Optional.of(root);
+  }
+
   /// Layers may refer only to each other, and images on external storage to nothing.
   public OpenGate gate() {
     return virtual() ? OpenGate.confinedTo(List.of(folder())) : OpenGate.closed();

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.core;
 
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
+
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -73,7 +75,12 @@ public final class VmSnapshots {
     List<VmSnapshotView> complete = new ArrayList<>();
     List<VmSnapshotView> incomplete = new ArrayList<>();
     Map<UUID, String> names = new HashMap<>();
+    boolean inPlace = isMirror(disks.getFirst());
     for (VmSnapshot snapshot : resolver.all(idOf(vm), byMember).values()) {
+      // Those of the disks that a release has left behind return with the next adoption.
+      if (inPlace && snapshot.members().stream().noneMatch(member -> isMirror(member.disk()))) {
+        continue;
+      }
       Map<String, UUID> ids = new LinkedHashMap<>();
       for (Member member : snapshot.members()) {
         ids.put(member.disk().address(), member.id());
@@ -105,6 +112,10 @@ public final class VmSnapshots {
         VmSnapshotView::name,
         sequences,
         VmSnapshotView::created);
+  }
+
+  private boolean isMirror(ResolvedDisk disk) {
+    return MirrorRow.of(context, disk.disk()).isPresent();
   }
 
   /// Why the VM cannot be reverted to a snapshot, or null.

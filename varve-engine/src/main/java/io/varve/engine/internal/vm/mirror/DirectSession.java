@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
+import java.util.HashMap;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
+
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
@@ -113,9 +116,13 @@ public final class DirectSession implements DirectVms.Session {
 
   @Override
   public Map<UUID, Long> generations() {
-    return disks.values().stream()
-        .map(ResolvedDisk::disk)
-        .collect(Collectors.toMap(DiskRow::id, disk -> GenerationRow.number(context, disk)));
+    Map<UUID, Long> generations = new HashMap<>();
+    for (ResolvedDisk each : disks.values()) {
+      long number = GenerationRow.number(context, each.disk());
+      generations.put(each.disk().id(), number);
+      PredecessorRow.of(context, each.disk()).forEach(id -> generations.put(id, number));
+    }
+    return generations;
   }
 
   @Override

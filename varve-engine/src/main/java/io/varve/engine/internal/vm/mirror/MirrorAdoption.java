@@ -63,10 +63,8 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
                   List.of(),
                   vm.isDirect() ? session.vm().backup().estimateData(disk.device()) : 0,
                   false));
-          notes.add(
-              "%s stays in place; the VM continues on its %s"
-                  .formatted(disk.source(), vm.isDirect() ? "copy in the pool" : "mirror"));
-        }
+          notes.add("%s stays in place; the VM continues on its mirror".formatted(disk.source()));
+}
         mirrors.of(vm.name()).values().stream()
             .map(ResolvedDisk::address)
             .filter(mirror -> disks.stream().noneMatch(disk -> disk.to().equals(mirror)))
@@ -89,7 +87,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
         mirrors.release().finish(mirrors.connector().catalog().require(vm.name()));
       }
       List<ExcludedDisk> excluded =
-          excludedDevices(session).stream()
+          DirectRecords.excluded(vm, session).stream()
               .map(device -> new ExcludedDisk(device, Mirrors.EXCLUDED, true))
               .toList();
       return new Relocation(vm.name(), !dryRun, disks, excluded, notes);
@@ -98,13 +96,6 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
 
   private Mirrors.Settings settings() {
     return Objects.requireNonNull(vm.mirrors());
-  }
-
-  private List<String> excludedDevices(VmSession session) throws VmException {
-    return session.vm().backup().sources().stream()
-        .filter(settings()::excludes)
-        .map(VmBackup.Source::device)
-        .toList();
   }
 
   private boolean isSwitched(VmSession session) throws IOException {
@@ -124,7 +115,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
           "libvirt's own snapshots would still name the former images",
           "Delete them first with virsh snapshot-delete; --metadata is enough.");
     }
-    if (!excludedDevices(session).containsAll(spec.exclude())) {
+    if (!DirectRecords.excluded(vm, session).containsAll(spec.exclude())) {
       throw refusal(
           "all of them are adopted",
           "Exclude the disk first: varve vm protect %s --exclude DEVICE".formatted(vm.name()));
@@ -153,9 +144,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
   private void requireOff(VmSession session) throws VmException {
     if (session.vm().state() != VmState.OFF || session.vm().managedSave() != null) {
       throw refusal(
-          vm.isDirect()
-              ? "it can be adopted only while it is shut down"
-              : "it can switch to them only while it is shut down",
+          "it can switch to them only while it is shut down",
           "Shut it down first: varve vm stop " + vm.name());
     }
     NextStartGuard.requireNotSavedToFile(session);
@@ -164,8 +153,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
   private RefusedException refusal(String why, String cure) {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
-        "VM '%s' %s, and %s"
-            .formatted(vm.name(), vm.isDirect() ? "is backed up directly" : "has mirrors", why),
+        "VM '%s' has mirrors, and %s".formatted(vm.name(), why),
         cure);
   }
 

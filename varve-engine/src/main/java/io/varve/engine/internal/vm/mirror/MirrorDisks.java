@@ -217,6 +217,15 @@ public record MirrorDisks(
   ///
   /// @param direct they are only records
   void create(VmSession session, List<Mirrors.Disk> planned, boolean direct) throws IOException {
+    createMissing(session, planned, direct);
+    connector
+        .catalog()
+        .recordDisks(session.name(), planned.stream().map(Mirrors.Disk::mirror).toList());
+    former(session.name()).forEach(this::endUpdates);
+  }
+
+  /// The first half of [#create], which leaves the VM's record as it is.
+  void createMissing(VmSession session, List<Mirrors.Disk> planned, boolean direct) throws IOException {
     String domain = Objects.requireNonNull(session.vm().identity()).id();
     Resolver resolver = new Resolver(context);
     // First, because the present mirrors link the others to a domain's former UUID.
@@ -239,11 +248,7 @@ public record MirrorDisks(
       if (!stored.equals(Optional.of(wanted))) {
         context.write(tx -> MirrorRow.ROWS.in(tx, disk.pool()).put(wanted));
       }
-    }
-    connector
-        .catalog()
-        .recordDisks(session.name(), planned.stream().map(Mirrors.Disk::mirror).toList());
-    former(session.name()).forEach(this::endUpdates);
+        }
   }
 
   /// The caller makes it a mirror.

@@ -117,16 +117,12 @@ public record MirrorRelease(
           ProblemCode.VM_REFUSED,
           "VM '%s' is backed up directly, and has no disks in a pool, so Varve cannot %s"
               .formatted(vm.name(), action),
-          ("Restore its own images: varve vm restore repo::NAME/%s --to-original. To run it from a"
-                  + " pool instead, delete its records first, which leaves its backups: varve vm"
-                  + " delete %1$s")
-              .formatted(vm.name()));
+          "Restore it from a backup: varve vm restore repo::NAME/%s --replace".formatted(vm.name()));
     }
     if (vm.isMirrored() && hasDomain(connector, vm)) {
       vm.requireOwned(
           action + " while its domain exists",
-          "Use --to-original with a revert or a restore, to write a snapshot back to them while the"
-              + " VM is off.");
+          "'varve vm revert' writes a snapshot of one VM back to them.");
     }
   }
 

@@ -80,6 +80,13 @@ public record MirrorSources(Context context, VmConnector connector) {
     return selected;
   }
 
+  /// The sources that can be read, and are not excluded.
+  List<VmBackup.Source> backedUp(VmSession session, Mirrors.Settings settings) throws IOException {
+    return session.vm().backup().sources().stream()
+        .filter(each -> !settings.excludes(each) && settings.obstacle(each) == null)
+        .toList();
+  }
+
   /// The snapshots of a VM that has lost its last disk must not displace those that have its data.
   private boolean hadDisks(String vm) throws IOException {
     Map<String, ResolvedDisk> mirrors =

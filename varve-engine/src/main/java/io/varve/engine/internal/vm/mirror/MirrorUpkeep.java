@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
+import io.varve.engine.internal.access.guard.StartRecords;
+
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmMembership;
@@ -20,7 +22,7 @@ import java.util.UUID;
 /// What upkeep does for a VM with mirrors between its pulls.
 public record MirrorUpkeep(MirrorDisks mirrors, VmProtection protection) {
   /// Removes the job and the data that a killed pull has left, and the bitmaps of a VM that has
-  /// stopped. Does nothing during a pull, or if the domain is gone.
+  /// stopped. Completes the adoption of a VM with direct backups. Does nothing during a pull, or if the domain is gone.
   public void tidy(String name) throws IOException {
     RegisteredVm vm = mirrors.connector().catalog().require(name);
     Mirrors.Settings settings = vm.mirrors();
@@ -33,6 +35,11 @@ public record MirrorUpkeep(MirrorDisks mirrors, VmProtection protection) {
         try (VmSession session = mirrors.connector().hypervisor(vm)) {
           session.vm().backup().cleanUp(owner, false);
           if (settings.direct()) {
+            DirectRecords records = new DirectRecords(mirrors, protection);
+            if (records.isAdopted(vm, session)) {
+              records.completeAdoption(vm, session);
+              new StartRecords(mirrors.context(), mirrors.connector()).publish(name);
+            }
             return;
           }
           if (mirrors.of(name).values().stream()

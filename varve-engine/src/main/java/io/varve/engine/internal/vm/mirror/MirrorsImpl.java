@@ -56,6 +56,11 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
   }
 
   @Override
+  public Optional<Boolean> bitmapsBeforeAdoption(String vm) {
+    return Problems.guard(() -> catalog().bitmapsBeforeAdoption(vm));
+  }
+
+  @Override
   public Mirrors.Contents contents(String pool) {
     return Problems.guard(() -> {
       UUID id = new Resolver(mirrors.context()).pool(pool).row().id();
@@ -135,7 +140,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
                 vm.stored() != null,
                 vm.backup().firstDisk().isPresent(),
                 mirrors.selection().usesPools(vm),
-                known.filter(this::isDrill).isPresent(),
+                
                 manager,
                 known
                     .filter(RegisteredVm::isMirrored)
@@ -177,15 +182,6 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
             .filter(uuid -> !uuid.equals(identity.id()))
             .distinct()
             .toList();
-  }
-
-  private boolean isDrill(RegisteredVm vm) {
-    Context context = mirrors.context();
-    return vm.recordedDisks().stream()
-        .map(RecordedDisk::id)
-        .filter(Objects::nonNull)
-        .flatMap(id -> context.read(tx -> tx.disk(id)).stream())
-        .anyMatch(disk -> GenerationRow.isCopy(context, disk));
   }
 
   @Override

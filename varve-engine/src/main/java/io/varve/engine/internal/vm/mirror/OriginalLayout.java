@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
+import java.util.Optional;
+import java.util.Set;
+
 import io.varve.engine.CancelledException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -35,6 +38,7 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|
 /// | is a disk of the VM's domain | that disk |
 /// | backs that device, after an external snapshot | the overlay |
+/// | is no longer a disk of the VM, and no other disk has taken its device | where the disk is now |
 /// | is the file or device of the mirror's last pull | that one |
 /// | is missing | created, if the path is trusted or fit for an image |
 /// | is anything else | refused, unless the user trusts the definition |
@@ -48,6 +52,8 @@ public final class OriginalLayout {
   /// @param trusted that definition is from this host, or `vouched`
   /// @param vouched the user has declared that its paths are the VM's
   /// @param keep see [io.varve.engine.recovery.Restores.Spec#keep]
+  /// @param running its guest still has its images open, so their contents are not checked
+  /// @param others the images of its disks that are not restored
   public record Vm(
       String name,
       String address,
@@ -56,7 +62,7 @@ public final class OriginalLayout {
       List<Image> stored,
       boolean trusted,
       boolean vouched,
-      List<Path> keep) {}
+      List<Path> keep, boolean running, Set<String> others) {}
 
   /// One disk of the snapshot.
   ///
@@ -82,9 +88,15 @@ public final class OriginalLayout {
   private final List<Entry> entries = new ArrayList<>();
   private Map<Long, OriginalSpace> space = Map.of();
 
+  /// The drives of the domain that have an image of the snapshot.
+  private final List<Image> claimed = new ArrayList<>();
+
   public OriginalLayout(Context context, Vm vm, List<Disk> disks) throws IOException {
     this.context = context;
     this.vm = vm;
+        for (Disk disk : disks) {
+      Optional.ofNullable(attached(disk, stored(disk))).ifPresent(claimed::add);
+    }
     for (Disk disk : disks) {
       Entry entry = locate(disk);
       for (Entry other : entries) {
@@ -110,12 +122,8 @@ public final class OriginalLayout {
           none,
           true);
     }
-    Image stored =
-        vm.stored.stream()
-            .filter(each -> each.device().equals(disk.device))
-            .findFirst()
-            .orElse(null);
-    Image attached = attached(disk, stored);
+    Image stored = stored(disk);
+    Image attached = Optional.ofNullable(attached(disk, stored)).or(() -> moved(disk, stored)).orElse(null);
     Image image = attached == null ? stored : withOwner(attached, stored);
     Path path = image == null ? null : image.file();
     String obstacle = image == null ? "has no known image" : image.obstacle();
@@ -134,7 +142,32 @@ public final class OriginalLayout {
     return new Entry(disk, image, ImagePaths.real(path), attached != null);
   }
 
-  /// A device name alone is no evidence: another disk may have taken it.
+  private @Nullable Image stored(Disk disk) {
+    return vm.stored.stream()
+        .filter(each -> each.device().equals(disk.device))
+        .findFirst()
+        .orElse(null);
+  }
+
+  /// The drive with which the VM's next backup would continue the disk.
+  private Optional<Image> moved(Disk disk, @Nullable Image stored) {
+    MirrorRow mirror = disk.mirror;
+    if (mirror == null || mirror.medium() || stored == null || !stored.writable()) {
+      return Optional.empty();
+    }
+    List<Image> free =
+        vm.present.stream()
+            .filter(each -> each.writable() && each.file() != null && !claimed.contains(each))
+            .filter(each -> !vm.others.contains(String.valueOf(each.file())))
+            .filter(each -> vm.stored.stream().noneMatch(it -> Objects.equals(it.file(), each.file())))
+            .toList();
+    return Stream.concat(
+            free.stream().filter(each -> String.valueOf(each.file()).equals(mirror.source())),
+            free.stream().filter(each -> each.device().equals(mirror.device())))
+        .findFirst();
+  }
+
+  /// The drive that has the snapshot's image, on whichever device.
   private @Nullable Image attached(Disk disk, @Nullable Image stored) throws IOException {
     String pulled = disk.mirror == null ? null : disk.mirror.source();
     Path wanted =
@@ -218,7 +251,7 @@ public final class OriginalLayout {
         obstacles.add(Problems.of(e));
       }
     }
-    space = OriginalSpace.of(context, entries, actions);
+    space = OriginalSpace.of(context, entries, actions, vm.running);
     for (OriginalSpace each : space.values()) {
       each.shortage(context, vm.name, 0).ifPresent(obstacles::add);
     }
@@ -252,7 +285,13 @@ public final class OriginalLayout {
       throw refusal(
           entry,
           "belongs to a pool or to Varve's home",
-          "That snapshot is of a VM whose disks were in a pool. Omit --to-original.");
+          "That snapshot is of a VM whose disks were in a pool. Restore a copy with --pool and --as.");
+    }
+        if (vm.running && entry.attached && Files.exists(entry.file)) {
+      if (entry.image.writable()) {
+        requireExclusive(entry, paths);
+      }
+      return entry.image.writable() ? Action.OVERWRITE : Action.KEEP;
     }
     Action action =
         Files.exists(entry.file) ? existing(entry, paths, written, resumed) : missing(entry, paths);
@@ -388,7 +427,7 @@ public final class OriginalLayout {
         entry,
         "exists, and is not known to be this VM's",
         "If it is, and you trust the source, add --trust-definition. Otherwise move it away, or"
-            + " omit --to-original.");
+            + " restore a copy with --pool and --as.");
   }
 
   private boolean hasContent(Entry entry) throws IOException {

@@ -126,7 +126,7 @@ public record OriginalSurvey(VmImages.Image image, Path path) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "%s of VM '%s' is not sound: %s".formatted(path, vm.name(), damage),
-          "Restore the VM, which keeps that file: varve vm restore SOURCE/%s --to-original"
+          "Restore the VM, which keeps that file: varve vm restore SOURCE/%s --replace"
               .formatted(vm.name()));
     }
   }

@@ -78,7 +78,7 @@ public final class Placeholder {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
         "VM '%s' has no disks, so it cannot be %s".formatted(vm, action),
-        "To restore its definition and firmware state: varve vm revert %s@SNAPSHOT --to-original, or varve vm restore SOURCE/%1$s --pool POOL"
+        "To restore its definition and firmware state: varve vm revert %s@SNAPSHOT, or varve vm restore SOURCE/%1$s --pool POOL"
             .formatted(vm));
   }
 

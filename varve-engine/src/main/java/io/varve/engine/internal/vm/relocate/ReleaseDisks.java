@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.image.ImageInUseException;
+
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.disk.core.CopySource;
@@ -31,15 +33,16 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// Switches the devices of a VM from their pool disks to standalone qcow2 files. The disks do not
-/// change.
+/// Switches the devices of a VM from their pool disks to standalone qcow2 files. A disk that is copied
+/// does not change.
 ///
 /// A file is filled under a temporary name, and keeps that as a second name until the VM uses it.
 /// Recovery therefore deletes only a file that this operation created.
 public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released> {
   /// @param from the disk's active layer
   /// @param temporary beside `file`
-  record Released(UUID disk, String vm, String device, Path from, Path file, Path temporary) {
+  /// @param moved `file` is another name of `from`, which then leaves the pool
+  record Released(UUID disk, String vm, String device, Path from, Path file, Path temporary, boolean moved) {
     private Handover handover(Context context, PoolDirectory poolDir, UUID family) {
       return new Handover(context, poolDir, family, new Handover.Device(vm, device, from, file));
     }
@@ -49,8 +52,9 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
   ///
   /// @param content the disk, opened so that a VM which is off cannot start
   /// @param running the VM has it open
+  /// @param moved the disk is a single file, which the VM gets instead of a copy
   public record Item(
-      ResolvedDisk found, VmDisk device, Chain content, Path file, boolean running) {}
+      ResolvedDisk found, VmDisk device, Chain content, Path file, boolean running, boolean moved) {}
 
   private final VmConnector connector;
 
@@ -96,6 +100,7 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
             first.step("switch", () -> handover.complete(session, running));
           }
           first.step(null, session::close);
+          items.forEach(item -> first.step(null, item.content::close));
         });
   }
 
@@ -107,11 +112,20 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
         session.name(),
         item.device.device(),
         item.device.file(),
-        item.file,
-        temporary);
+        item.file, temporary, item.moved);
   }
 
   private void fill(Released it, Chain content, boolean running) throws IOException {
+    if (it.moved) {
+      Files.createLink(it.temporary, it.from);
+    } else {
+      copy(it, content, running);
+    }
+    Files.createLink(it.file, it.temporary);
+    Directories.flush(LayerFiles.folderOf(it.file));
+  }
+
+  private void copy(Released it, Chain content, boolean running) throws IOException {
     try (FileStorage file = FileStorage.createPrivate(it.temporary, LockMode.WRITER)) {
       Ownership.of(it.from).giveTo(it.temporary);
       if (running) {
@@ -122,8 +136,6 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
       }
       file.flush();
     }
-    Files.createLink(it.file, it.temporary);
-    Directories.flush(LayerFiles.folderOf(it.file));
   }
 
   /// The frozen layers of a disk that has shrunk do not fit into its file.
@@ -150,8 +162,20 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
         .onRollback("undo", () -> discard(it, found.get()))
         .commitPoint(() -> found.get() == Handover.Outcome.SWITCHED)
         .step("define", () -> handover.updateDefinition(connector))
-        .step("publish", () -> delete(it.temporary))
+        .step("publish", () -> publish(it))
         .commit(_ -> {});
+  }
+
+  private static void publish(Released it) throws IOException {
+    if (it.moved && Files.exists(it.temporary)) {
+      delete(it.from);
+      try (Qcow2Layer layer = LayerFiles.openForWriting(it.temporary)) {
+        layer.removeIdentity();
+      } catch (ImageInUseException _) {
+        // The VM was started after an interruption. Outside a pool, the identity has no effect.
+      }
+    }
+    delete(it.temporary);
   }
 
   private static void discard(Released it, Handover.Outcome found) throws IOException {

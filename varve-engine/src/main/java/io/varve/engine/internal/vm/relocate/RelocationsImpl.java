@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.internal.vm.mirror.DirectRecords;
+import io.varve.engine.view.ReleaseSpec;
+
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
@@ -64,26 +67,20 @@ public record RelocationsImpl(
         operations,
         connector,
         vmDisks,
-        vms,
-        mirrors,
-        moves(spec.pool(), false, spec.dryRun()),
+        vms, new DirectRecords(mirrors, protection), moves(spec.pool(), false, spec.dryRun()),
         spec);
   }
 
   @Override
   public Relocation release(String vm, Path directory, boolean dryRun) {
+    return release(new ReleaseSpec(vm, directory, false, false, null), dryRun);
+  }
+
+  /// See [io.varve.engine.view.Internals#release].
+  public Relocation release(ReleaseSpec spec, boolean dryRun) {
+    ReleaseEnd end = new ReleaseEnd(new DirectRecords(mirrors, protection), vmDisks, spec);
     return Problems.guard(() ->
-        new VmRelease(
-                context,
-                journal,
-                operations,
-                connector,
-                vmDisks,
-                imageFiles,
-                protection,
-                vm,
-                directory)
-            .run(dryRun));
+        new VmRelease(context, journal, operations, connector, vmDisks, imageFiles, end).run(dryRun));
   }
 
   @Override

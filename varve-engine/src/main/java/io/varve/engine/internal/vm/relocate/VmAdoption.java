@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.internal.vm.mirror.DirectRecords;
+import io.varve.engine.internal.vm.mirror.MirrorRelease;
+import io.varve.engine.internal.store.pool.PoolLocks;
+
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -58,8 +62,7 @@ record VmAdoption(
     VmConnector connector,
     VmDisks vmDisks,
     VmsImpl vms,
-    MirrorDisks mirrors,
-    DiskMoves moves,
+    DirectRecords records, DiskMoves moves,
     VmAdoptSpec spec) {
 
   Relocation run() throws IOException {
@@ -73,27 +76,40 @@ record VmAdoption(
       known = registered(identity);
       name = name(known, identity);
     }
-    if (known != null) {
-      moves.recover(poolDir);
-      RelocationsImpl.requireFinished(vmDisks, name, spec.dryRun());
-      if (known.isMirrored()) {
-        Relocation adopted = adoptMirrors(known);
-        if (adopted.done()) {
-          new StartRecords(context, connector).publish(name);
-        }
-        return adopted;
-      }
-      for (ResolvedDisk disk : vmDisks.recordedDisks(known)) {
-        operations.drift().requireNone(disk);
+    if (known == null) {
+      return run(poolDir, name, null);
+    }
+    moves.recover(poolDir);
+    RelocationsImpl.requireFinished(vmDisks, name, spec.dryRun());
+    if (records.areAllOf(known)) {
+      try (PoolLocks.Held _ =
+          spec.dryRun() ? PoolLocks.nothing() : MirrorRelease.lock(context, connector, known)) {
+        return run(poolDir, name, connector.catalog().require(name));
       }
     }
+    if (known.isMirrored()) {
+      Relocation adopted = adoptMirrors(known);
+      if (adopted.done()) {
+        new StartRecords(context, connector).publish(name);
+      }
+      return adopted;
+    }
+    for (ResolvedDisk disk : vmDisks.recordedDisks(known)) {
+      operations.drift().requireNone(disk);
+    }
+    return run(poolDir, name, known);
+  }
+
+  private Relocation run(PoolDirectory poolDir, String name, @Nullable RegisteredVm known)
+      throws IOException {
     boolean registered = false;
     try (VmScan scan = new VmScan(context, poolDir, spec)) {
-      try (VmSession session = connect(name)) {
-        scan.scan(session, vms.snapshots().namesWithoutDisks(name));
-      }
+      scan(scan, name, known);
       if (spec.dryRun()) {
         return scan.report(name, false);
+      }
+      if (known != null && known.isMirrored()) {
+        records.prepareAdoption(known, spec.pool());
       }
       if (scan.hasPreallocated()) {
         try (VmSession session = connect(name)) {
@@ -103,11 +119,16 @@ record VmAdoption(
         if (known == null) {
           vms.add(name, spec.address());
           registered = true;
-        } else {
+        } else if (!known.isMirrored()) {
           vms.snapshots().writeRecords(name, vmDisks.recordedDisks(known));
         }
         if (!scan.families().isEmpty()) {
           adopt(poolDir, name, scan, scan.families());
+        }
+        if (known != null && known.isMirrored()) {
+          try (VmSession session = connector.hypervisor(name)) {
+            records.completeAdoption(known, session);
+          }
         }
         finish(name, scan);
         new StartRecords(context, connector).publish(name);
@@ -120,12 +141,25 @@ record VmAdoption(
       throw e;
     }
     // The VM has new overlays, so the plan is made again.
-    return run();
+    return run(poolDir, name, known);
+  }
+
+  /// @param known has no mirrors with data
+  private void scan(VmScan scan, String name, @Nullable RegisteredVm known) throws IOException {
+    try (VmSession session = connect(name)) {
+      if (known != null && known.isMirrored()) {
+        scan.replace(records.addresses(known), DirectRecords.excluded(known, session));
+      }
+      scan.scan(session, vms.snapshots().namesWithoutDisks(name));
+      if (known != null && known.isMirrored()) {
+        scan.note(records.requireCovered(known, session, scan.excluded()));
+      }
+    }
   }
 
   /// Mirrors in another pool move first, once the adoption has passed its checks.
   private Relocation adoptMirrors(RegisteredVm vm) throws IOException {
-    MirrorAdoption adoption = new MirrorAdoption(mirrors, vm, spec);
+    MirrorAdoption adoption = new MirrorAdoption(records.mirrors(), vm, spec);
     if (new VmMembership(context)
         .mirrors(vm).values().stream()
             .allMatch(mirror -> mirror.poolDir().row().name().equals(spec.pool()))) {
@@ -167,10 +201,9 @@ record VmAdoption(
         VmScan scan = new VmScan(context, parent, spec)) {
       Handover.storageOf(session);
       VmIdentity identity = Objects.requireNonNull(session.vm().identity());
-      String name = name(registered(identity), identity);
-      try (VmSession named = connect(name)) {
-        scan.scan(named, vms.snapshots().namesWithoutDisks(name));
-      }
+      RegisteredVm known = registered(identity);
+      String name = name(known, identity);
+      scan(scan, name, known);
       return scan.report(name, false);
     }
   }
@@ -222,7 +255,7 @@ record VmAdoption(
     return name;
   }
 
-  /// Locks the new families one by one, and then adopts.
+  /// Locks the families one by one, and then adopts.
   private boolean adopt(PoolDirectory poolDir, String name, VmScan scan, List<UUID> unlocked)
       throws IOException {
     if (!unlocked.isEmpty()) {
@@ -230,6 +263,7 @@ record VmAdoption(
       return operations.inPool(
           poolDir, unlocked.getFirst(), () -> adopt(poolDir, name, scan, rest));
     }
+        scan.requireBases(journal);
     try (VmSession session = connector.hypervisor(name)) {
       new AdoptVmDisks(context, journal, connector).adopt(poolDir, session, scan);
     }

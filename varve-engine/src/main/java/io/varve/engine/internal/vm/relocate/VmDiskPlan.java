@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 ///   snapshot, and the layer starts empty
 /// @param when that layer is created, in milliseconds since the epoch
 /// @param layers the snapshots, each after its parent
+/// @param base the layer of another disk that backs them all, or null; see [StoredBase]
+/// @param baseFamily the family of that layer
 record VmDiskPlan(
     String vm,
     String device,
@@ -29,8 +31,7 @@ record VmDiskPlan(
     UUID active,
     @Nullable UUID parent,
     boolean mirrored,
-    long when,
-    List<Frozen> layers) {
+    long when, List<Frozen> layers, @Nullable UUID base, @Nullable UUID baseFamily) {
   /// A state of a source file and the snapshot that it becomes.
   ///
   /// @param internalId of a snapshot inside the file; null for the file's present state
@@ -48,7 +49,7 @@ record VmDiskPlan(
 
   /// A family is named after its lowest layer.
   UUID family() {
-    return ids().getFirst();
+    return baseFamily != null ? baseFamily : ids().getFirst();
   }
 
   /// All layers, each after its parent.

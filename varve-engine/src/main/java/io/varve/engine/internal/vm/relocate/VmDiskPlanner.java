@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import java.util.stream.Stream;
+
 import static java.nio.file.attribute.PosixFilePermission.OWNER_WRITE;
 
 import io.varve.engine.internal.store.pool.Context;
@@ -56,6 +60,10 @@ final class VmDiskPlanner {
   private final Set<String> names;
   private final List<State> states = new ArrayList<>();
   private final Map<SourceImage, String> kept = new LinkedHashMap<>();
+  private @Nullable StoredBase stored;
+
+  /// The files that [#stored] replaces.
+  private List<SourceImage> reused = List.of();
 
   /// @param instant the time of the adoption, which is the same for all disks
   /// @param reserved names that the VM's snapshots already have
@@ -114,6 +122,45 @@ final class VmDiskPlanner {
     return image.needsConversion();
   }
 
+  /// Looks for the highest base image of which a pool has a copy. Call it after [#keep].
+  ///
+  /// @param compare see [StoredBase#find]
+  @Nullable StoredBase reuse(PoolDirectory poolDir, boolean compare) throws IOException {
+    for (SourceImage image = tree.top().base(); image != null; image = image.base()) {
+      List<SourceImage> chain = chainOf(image);
+      if (kept.containsKey(image) && isPlainBase(chain)) {
+        stored = StoredBase.find(context, poolDir, image, compare).orElse(null);
+        if (stored != null) {
+          reused = chain;
+          chain.forEach(kept::remove);
+          break;
+        }
+      }
+    }
+    return stored;
+  }
+
+  private static List<SourceImage> chainOf(SourceImage top) {
+    return Stream.iterate(top, Objects::nonNull, SourceImage::base).toList();
+  }
+
+  /// True if none of these files has a snapshot of the VM, and all other files are backed by the
+  /// first.
+  private boolean isPlainBase(List<SourceImage> chain) throws IOException {
+    for (SourceImage image : tree.images()) {
+      boolean fits =
+          chain.contains(image)
+              ? !image.isLayer()
+                  && tree.snapshotIn(image) == null
+                  && image.internalSnapshots().isEmpty()
+              : chainOf(image).contains(chain.getFirst());
+      if (!fits) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /// The files that are copied, each with the reason.
   Map<SourceImage, String> kept() {
     return kept;
@@ -123,8 +170,14 @@ final class VmDiskPlanner {
     boolean mirrored = running && kept.containsKey(tree.top());
     Map<SourceImage, State> present = new HashMap<>();
     State last = null;
+    LayerRow shared = stored == null ? null : stored.layer();
+    if (shared != null) {
+      State state = new State(shared.id(), reused.getFirst(), null);
+      state.when = shared.frozenMillis();
+      present.put(state.image, state);
+    }
     for (SourceImage image : tree.images()) {
-      if (backsLayer(image)) {
+      if (backsLayer(image) || reused.contains(image)) {
         continue;
       }
       SourceImage base = image.base();
@@ -149,7 +202,7 @@ final class VmDiskPlanner {
         last == null ? null : last.id,
         mirrored,
         Math.max(context.now(), last == null ? 0 : last.when + 1),
-        states.stream().map(this::frozen).toList());
+        states.stream().map(this::frozen).toList(), shared == null ? null : shared.id(), shared == null ? null : shared.family());
   }
 
   /// The layers of another disk become a single snapshot, because the lower ones may be retired.

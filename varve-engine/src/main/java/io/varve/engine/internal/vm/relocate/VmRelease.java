@@ -1,6 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.internal.store.tree.AutomaticNames;
+import io.varve.engine.catalog.DiskRow;
+import java.util.function.Function;
+import io.varve.engine.file.MountPoints;
+import io.varve.engine.model.NodeRole;
+import io.varve.engine.view.ReleaseSpec;
+import io.varve.engine.StoreException;
+
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
@@ -48,7 +56,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 
-/// Gives a libvirt VM standalone files for its disks, ends its protection, and unregisters it.
+/// Gives a libvirt VM standalone files for its disks. [ReleaseEnd] does what follows.
 final class VmRelease {
   private final Context context;
   private final Journal journal;
@@ -56,7 +64,8 @@ final class VmRelease {
   private final VmConnector connector;
   private final VmDisks vmDisks;
   private final ImageFiles imageFiles;
-  private final VmProtection protection;
+  private final ReleaseEnd end;
+  private final ReleaseSpec spec;
   private final String vm;
   private final Path directory;
   private final Map<VmDisk, ResolvedDisk> devices = new LinkedHashMap<>();
@@ -72,18 +81,17 @@ final class VmRelease {
       VmConnector connector,
       VmDisks vmDisks,
       ImageFiles imageFiles,
-      VmProtection protection,
-      String vm,
-      Path directory) {
+      ReleaseEnd end) {
     this.context = context;
     this.journal = journal;
     this.operations = operations;
     this.connector = connector;
     this.vmDisks = vmDisks;
     this.imageFiles = imageFiles;
-    this.protection = protection;
-    this.vm = vm;
-    this.directory = directory.toAbsolutePath().normalize();
+    this.end = end;
+    this.spec = end.spec();
+    this.vm = spec.vm();
+    this.directory = spec.directory().toAbsolutePath().normalize();
   }
 
   Relocation run(boolean dryRun) throws IOException {
@@ -94,6 +102,7 @@ final class VmRelease {
     }
     findDevices();
     requireDirectory();
+    end.check(devices.values());
     List<DiskAddress> addresses =
         devices.values().stream().map(found -> DiskAddress.parse(found.address())).toList();
     if (!dryRun) {
@@ -105,23 +114,9 @@ final class VmRelease {
         dryRun
             ? release(List.copyOf(devices.values()), true)
             : operations.onDisks(addresses, found -> release(found, false));
-    List<String> notes = new ArrayList<>();
-    for (ResolvedDisk found : devices.values()) {
-      notes.add(
-          "%s stays in its pool. To delete it: varve disk delete %s --with-snapshots"
-              .formatted(found.address(), found.address()));
-    }
-    List<ResolvedDisk> released = List.copyOf(devices.values());
-    List<String> parts = protection.parts(vm, released);
-    if (!parts.isEmpty()) {
-      notes.add(
-          "this ends its protection: %s. Replicas and backups stay"
-              .formatted(String.join(", ", parts)));
-    }
-    if (!dryRun) {
-      protection.end(vm, released);
-      connector.catalog().forget(vm);
-    }
+    Map<String, ResolvedDisk> released = new LinkedHashMap<>();
+    devices.forEach((device, found) -> released.put(device.device(), found));
+    List<String> notes = end.run(released, excluded, dryRun);
     return new Relocation(vm, !dryRun, disks, excluded, notes);
   }
 
@@ -198,8 +193,14 @@ final class VmRelease {
     String name = found.disk().name();
     boolean unique =
         devices.values().stream().filter(d -> d.disk().name().equals(name)).count() < 2;
+    String stem = unique ? name : name + "-" + device.device();
+    Function<String, Path> path = each -> directory.resolve(each + PoolDirectory.SUFFIX);
     Path file =
-        directory.resolve((unique ? name : name + "-" + device.device()) + PoolDirectory.SUFFIX);
+        path.apply(
+            spec.freeNames()
+                ? AutomaticNames.free(
+                    stem, each -> Files.exists(path.apply(each), LinkOption.NOFOLLOW_LINKS))
+                : stem);
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       throw new AlreadyExistsException(
           ProblemCode.FILE_EXISTS,
@@ -223,18 +224,18 @@ final class VmRelease {
         new KnownDamage(context)
             .requireNone(disk.poolDir(), disk.disk().activeLayer(), RangeSet.ALL);
         Chain content = open(disk, device, running || dryRun);
-        items.add(new ReleaseDisks.Item(disk, device, content, file, running));
+        boolean moved = !running && isMovable(disk) && (dryRun || content.depth() == 1);
+        items.add(new ReleaseDisks.Item(disk, device, content, file, running, moved));
         if (running) {
           Handover.requireCopyable(session, device.device());
           MappedHoles.requireFew(device.file(), disk.address(), vm);
         }
-        long bytes = CopyNeed.of(FreeSpaceGuard.in(context, directory), content);
+        long bytes = moved ? 0 : Math.max(1, CopyNeed.of(FreeSpaceGuard.in(context, directory), content));
         disks.add(
             new Relocation.Disk(
                 device.device(), disk.address(), file.toString(), List.of(), bytes, running));
       }
-      FreeSpaceGuard.in(context, directory)
-          .require("the release", disks.stream().mapToLong(Relocation.Disk::copyBytes).sum());
+      requireSpace(disks);
       if (!dryRun && !items.isEmpty()) {
         new ReleaseDisks(context, journal, connector).release(session, items);
       }
@@ -243,6 +244,34 @@ final class VmRelease {
       for (ReleaseDisks.Item item : items) {
         item.content().close();
       }
+    }
+  }
+
+  /// True if the disk is one file once its snapshots are deleted, and that file can get a name in the
+  /// directory.
+  private boolean isMovable(ResolvedDisk found) throws IOException {
+    DiskRow disk = found.disk();
+    return spec.deleteDisks()
+        && found.poolDir().virtual()
+        && context.read(tx -> tx.layersOfFamily(disk.family())).stream()
+            .allMatch(layer -> layer.disk().equals(disk.id()) && layer.role() != NodeRole.DELETED)
+        && MountPoints.isSameMount(found.poolDir().folder(), directory);
+  }
+
+  private void requireSpace(List<Relocation.Disk> disks) throws IOException {
+    long bytes = disks.stream().mapToLong(Relocation.Disk::copyBytes).sum();
+    try {
+      if (bytes > 0) {
+        FreeSpaceGuard.in(context, directory).require("the release", bytes);
+      }
+    } catch (StoreException e) {
+      throw new StoreException(
+          e.code(),
+          e.reason(),
+          e.cure()
+              + " A VM that is shut down and has no clones needs no copy on its pool's file system,"
+              + " with --delete-snapshots.",
+          e);
     }
   }
 

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.internal.store.journal.Journal;
+import io.varve.engine.view.Mirrors;
+import java.util.Objects;
+
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -57,7 +61,7 @@ import org.jspecify.annotations.Nullable;
 /// open so that they stay as planned.
 public final class VmScan implements Closeable {
   /// A device that is adopted.
-  record Item(VmDiskPlan plan, SourceTree tree, long copyBytes) {}
+  record Item(VmDiskPlan plan, SourceTree tree, long copyBytes, @Nullable StoredBase base) {}
 
   private final Context context;
 
@@ -78,6 +82,8 @@ public final class VmScan implements Closeable {
   private long instant;
   private Set<String> reserved = Set.of();
   private Set<String> marked = Set.of();
+  private Set<String> replaced = Set.of();
+  private List<String> alsoExcluded = List.of();
 
   public VmScan(Context context, PoolDirectory poolDir, VmAdoptSpec spec) {
     this.context = context;
@@ -94,6 +100,23 @@ public final class VmScan implements Closeable {
     this.folder = parent;
     this.pool = spec.pool();
     this.spec = spec;
+  }
+
+  /// For a VM with direct backups. Call it before [#scan].
+  ///
+  /// @param records the addresses that will be free
+  /// @param devices those that its backups exclude
+  void replace(Set<String> records, List<String> devices) {
+    replaced = records;
+    alsoExcluded = devices;
+  }
+
+  void note(List<String> added) {
+    notes.addAll(added);
+  }
+
+  List<ExcludedDisk> excluded() {
+    return excluded;
   }
 
   /// @param former the names of the snapshots that the VM has on disks that it has lost
@@ -163,7 +186,7 @@ public final class VmScan implements Closeable {
       return false;
     }
     String obstacle = drive.obstacle();
-    if (spec.exclude().contains(disk.device())) {
+    if (spec.exclude().contains(disk.device()) || alsoExcluded.contains(disk.device())) {
       obstacle = "excluded";
     } else if (obstacle == null && marked.contains(disk.device())) {
       obstacle = "marked snapshot='no'";
@@ -239,6 +262,7 @@ public final class VmScan implements Closeable {
       throws IOException {
     VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign, instant, reserved);
     planner.keep(folder, spec.copy(), shared);
+    StoredBase base = reuse(planner, tree);
     String device = tree.drive().disk().device();
     VmStorage.Drive first =
         drives.stream().filter(drive -> drive.obstacle() == null).findFirst().orElseThrow();
@@ -274,13 +298,43 @@ public final class VmScan implements Closeable {
           "%s is preallocated, so it first gets an overlay beside it, and becomes a snapshot"
               .formatted(tree.top().file()));
     }
-    items.add(new Item(plan, tree, bytes));
+    items.add(new Item(plan, tree, bytes, base));
     snapshotNames.put(device, plan.layers().stream().map(VmDiskPlan.Frozen::snapshot).toList());
+  }
+
+  /// A reflink shares the data too, and ties no disk to another.
+  private @Nullable StoredBase reuse(VmDiskPlanner planner, SourceTree tree) throws IOException {
+    SourceImage lowest = tree.images().getFirst();
+    if (poolDir == null
+        || spec.copy()
+        || lowest.equals(tree.top())
+        || (LayerTransfer.isOnFileSystemOf(lowest.file(), folder)
+            && FreeSpaceGuard.in(context, folder).shares())) {
+      return null;
+    }
+    StoredBase base = planner.reuse(poolDir, !spec.dryRun());
+    if (base != null) {
+      notes.add(
+          "%s stays in place; the pool already has it as %s"
+              .formatted(base.image().file(), base.address()));
+    }
+    return base;
+  }
+
+  /// Call it under the locks of [#families].
+  void requireBases(Journal journal) throws IOException {
+    for (Item item : items) {
+      StoredBase base = item.base;
+      if (base != null) {
+        journal.recover(Objects.requireNonNull(poolDir), base.layer().family());
+        base.requireUnchanged(context);
+      }
+    }
   }
 
   private boolean isTaken(String name) {
     PoolDirectory target = poolDir;
-    return target != null && context.read(tx -> tx.disk(target.row().id(), name)).isPresent();
+    return target != null && !replaced.contains(pool + "/" + name) && context.read(tx -> tx.disk(target.row().id(), name)).isPresent();
   }
 
   private void requirePossible() {
@@ -308,7 +362,7 @@ public final class VmScan implements Closeable {
 
   /// The families to lock.
   public List<UUID> families() {
-    return items.stream().map(item -> item.plan.family()).toList();
+    return items.stream().map(item -> item.plan.family()).distinct().sorted().toList();
   }
 
   /// True if a block copy would fill the holes of a file; see [#freezePreallocated].
@@ -349,7 +403,14 @@ public final class VmScan implements Closeable {
               item.copyBytes,
               plan.mirrored()));
     }
-    return new Relocation(vm, done, disks, excluded, notes.stream().distinct().toList());
+    List<ExcludedDisk> leftOut =
+        excluded.stream()
+            .map(disk ->
+                alsoExcluded.contains(disk.device())
+                    ? new ExcludedDisk(disk.device(), Mirrors.EXCLUDED, disk.writable())
+                    : disk)
+            .toList();
+    return new Relocation(vm, done, disks, leftOut, notes.stream().distinct().toList());
   }
 
   @Override

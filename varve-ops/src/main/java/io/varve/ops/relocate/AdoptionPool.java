@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.vm;
+package io.varve.ops.relocate;
+
+import io.varve.engine.file.MountPoints;
+import io.varve.engine.model.Relocation;
+import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.vm.VmBackup;
 
 import io.varve.api.pool.CreatePool;
 import io.varve.engine.model.PoolView;
@@ -36,9 +41,9 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param newDirectory null if the pool exists. It is below the directory of the image, where
 ///   permissions and security policies already let QEMU open images
-record AdoptionPool(String name, @Nullable Path newDirectory) {
+public record AdoptionPool(String name, @Nullable Path newDirectory) {
   /// @param planned the pools of the other domains of the same request
-  static AdoptionPool choose(Path image, List<AdoptionPool> planned, OperationContext context)
+  public static AdoptionPool choose(Path image, List<AdoptionPool> planned, OperationContext context)
       throws IOException {
     Path parent = Objects.requireNonNull(image.getParent());
     List<PoolView> all = context.internals().poolsWithoutSpace();
@@ -46,7 +51,7 @@ record AdoptionPool(String name, @Nullable Path newDirectory) {
     List<PoolView> usable = new ArrayList<>();
     for (PoolView pool : all) {
       if (canAdopt(pool)
-          && isSameMount(pool.path(), parent)
+          && MountPoints.isSameMount(pool.path(), parent)
           && !placement.isBackupPool(pool.name())) {
         usable.add(pool);
       }
@@ -62,7 +67,7 @@ record AdoptionPool(String name, @Nullable Path newDirectory) {
     Set<String> names = new HashSet<>(context.internals().poolNames());
     for (AdoptionPool other : planned) {
       Path directory = other.newDirectory;
-      if (directory != null && isSameMount(Objects.requireNonNull(directory.getParent()), parent)) {
+      if (directory != null && MountPoints.isSameMount(Objects.requireNonNull(directory.getParent()), parent)) {
         return other;
       }
       names.add(other.name);
@@ -78,7 +83,7 @@ record AdoptionPool(String name, @Nullable Path newDirectory) {
     return new AdoptionPool(name, directory);
   }
 
-  static boolean canAdopt(PoolView pool) {
+  public static boolean canAdopt(PoolView pool) {
     return pool.problem() == null && !VmResults.takesComputeSnapshots(pool);
   }
 
@@ -102,23 +107,32 @@ record AdoptionPool(String name, @Nullable Path newDirectory) {
     }
   }
 
-  /// Hard links cannot cross two bind mounts of one file system. `rename` compares the mounts
-  /// before it looks for the file, so a missing file shows that without changing anything.
-  private static boolean isSameMount(Path one, Path other) throws IOException {
-    if (!Files.getAttribute(one, "unix:dev").equals(Files.getAttribute(other, "unix:dev"))) {
-      return false;
+  /// The dry run of an adoption into this pool.
+  public Relocation preview(VmAdoptSpec spec, OperationContext context) {
+    return newDirectory == null
+        ? context.varve().relocations().adopt(spec)
+        : context.internals().previewAdoption(spec, Objects.requireNonNull(newDirectory.getParent()));
+  }
+
+  /// The image files among the disks of a domain, without symbolic links.
+  public static List<Path> images(List<VmBackup.Source> sources, List<String> exclude)
+      throws IOException {
+    List<Path> images = new ArrayList<>();
+    for (VmBackup.Source source : sources) {
+      if (source.kind() == VmBackup.Kind.DISK
+          && !exclude.contains(source.device())
+          && source.description().startsWith("/")) {
+        Path file = Path.of(source.description()).toRealPath();
+        if (Files.isRegularFile(file)) {
+          images.add(file);
+        }
+      }
     }
-    String missing = "." + UUID.randomUUID();
-    try {
-      Files.move(one.resolve(missing), other.resolve(missing), StandardCopyOption.ATOMIC_MOVE);
-      return true;
-    } catch (FileSystemException e) {
-      return !(e instanceof AtomicMoveNotSupportedException);
-    }
+    return images;
   }
 
   /// Creates the pool, unless it exists. It belongs to the owner of the images' directory.
-  void create(OperationContext context) throws IOException {
+  public void create(OperationContext context) throws IOException {
     Path directory = newDirectory;
     if (directory == null || context.internals().poolNames().contains(name)) {
       return;

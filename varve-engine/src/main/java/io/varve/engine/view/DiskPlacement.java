@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.view;
+
+import org.jspecify.annotations.Nullable;
+
+/// Where the disks of a VM are, and what follows from that.
+public enum DiskPlacement {
+  /// Its disks are in pools, if it has any.
+  ADOPTED,
+
+  /// Its disks stay in place, and each snapshot reads them into [Mirrors].
+  MIRRORED,
+
+  /// Its disks stay in place, and are read straight into repositories.
+  DIRECT;
+
+  public static DiskPlacement of(Mirrors.@Nullable Settings settings) {
+    return settings == null ? ADOPTED : settings.direct() ? DIRECT : MIRRORED;
+  }
+
+  /// True if the VM runs on images outside the pools.
+  public boolean isInPlace() {
+    return this != ADOPTED;
+  }
+
+  /// False if the VM's states exist only in its repositories.
+  public boolean hasLocalStates() {
+    return this != DIRECT;
+  }
+}
