@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect } from "@playwright/test";
 import { findings } from "./findings";
 import { Libvirt } from "./libvirt";
-import { button, dialog, notices, plan, submit, test } from "./site";
+import { button, choose, dialog, notices, plan, submit, test } from "./site";
 
 let libvirt: Libvirt;
 /** On another file system than the images. */
@@ -27,7 +27,7 @@ test.afterAll(async () => {
 const qemuIo = (command: string) =>
   execFileSync("/usr/bin/qemu-io", ["-c", command, join(libvirt.folder, "images/web.qcow2")]);
 
-test("the dialog sets up direct backups, and the timeline restores one", async ({ page, site }) => {
+test("the dialog sets up direct backups, which survive a restore, an adoption and a release", async ({ page, site }) => {
   test.slow();
   const region = (name: string) => page.getByRole("region", { name, exact: true });
   const card = region("Backups of this host");
@@ -74,10 +74,25 @@ test("the dialog sets up direct backups, and the timeline restores one", async (
   qemuIo("write -P 8 64k 4k");
   await expect(page.getByRole("link", { name: "Inside the disk" })).toBeHidden();
   expect(await findings(page)).toEqual([]);
-  expect(await page.locator("body").innerText()).not.toMatch(/mirror|repo::/);
+  expect(await page.locator("body").innerText()).not.toMatch(/mirror|repo::|records/);
   await button(page, "Revert to good").click();
   await plan(page, "web.qcow2");
   await submit(page);
   qemuIo("read -P 7 64k 4k");
   await expect(region("Timeline")).toContainText("before-restore");
+
+  await button(page, "Adopt").click();
+  await dialog(page).getByLabel("Name").fill("instant");
+  await plan(page, "Copies nothing");
+  await submit(page);
+  await expect(page.getByRole("link", { name: "Inside the disk" })).toBeVisible();
+
+  await choose(page, "Release from Varve");
+  await page.getByLabel("Directory").fill(await libvirt.directory("released"));
+  await page.getByLabel("Delete the snapshots").check();
+  await page.getByLabel("Release all VMs").check();
+  await plan(page, "continue");
+  await submit(page);
+  expect(await site.varve("backup", "now")).toContain("web");
+  expect(await site.varve("disk", "list", "-H")).toBe("");
 });

@@ -227,7 +227,7 @@ test("pages fit a VM with disks in place, also while its drives are absent", asy
   expect(await textOf("/vms/wiki")).not.toContain("Changes since");
   expect(await textOf("/vms/wiki/timeline")).not.toContain("on the VM");
   await button(page, /^Restore auto-/).click();
-  await page.getByLabel("Write to its original images").check();
+  await page.getByLabel("Replace the registered VM").check();
   await plan(page, "images/wiki.qcow2");
   await page.goto(`${host.origin}/vms/wiki/map`);
   await expect(page.getByText("host offset").first()).not.toHaveAttribute("title");

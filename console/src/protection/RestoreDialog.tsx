@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { isRunning } from "../subject/subject";
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { vmUrl } from "../api/address";
@@ -24,10 +25,12 @@ import { useTrust, WithheldQuestion } from "./Withheld";
 type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
 
 export const REPLACE_EFFECT =
-  "The VM must be off. It keeps its identity and protection, and its present disks are kept as a snapshot if they can be read.";
+  "It keeps its identity and protection, and its present disks are kept as a snapshot if they can be read.";
+
+export const RESTART_EFFECT = "The guest is powered off, loses what is only in its memory, and starts afterwards.";
 
 export const ORIGINAL_EFFECT =
-  "The VM must be off. Its own images are saved and then overwritten, and lost ones are created. Its definition and firmware state are restored too.";
+  "Its own images are saved and then overwritten, and lost ones are created. Its definition and firmware state are restored too.";
 
 export function OriginalImages({ images }: { images: Schemas["OriginalImage"][] }) {
   if (images.length === 0) return null;
@@ -112,12 +115,16 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
   const [wantsDisksOnly, disksOnlyInput] = useFlag();
   const vms = useQuery(vmsQuery).data;
   const exists = vms?.some((vm) => vm.name === replica?.vm);
-  const mirrored = vms?.some((vm) => vm.name === replica?.vm && vm.mirrored);
+  const registered = vms?.find((vm) => vm.name === replica?.vm);
+  // A VM whose domain is gone can also continue on its mirrors.
+  const offersOriginal = exists === false || Boolean(registered?.mirrored && !registered.direct && !registered.program);
   const [wantsOriginal, originalInput] = useFlag();
-  const toOriginal = wantsOriginal && (mirrored === true || exists === false);
+  const toOriginal = wantsOriginal && offersOriginal;
   const [wantsReplace, replaceInput] = useFlag();
   const replace = exists === true && (wantsReplace || toOriginal);
-  const copy = !replace && !toOriginal;
+  const restart = replace && isRunning({ vm: registered });
+ const writesImages = toOriginal || (replace && Boolean(registered?.mirrored) && !offersOriginal);
+ const copy = !replace && !toOriginal;
   const disksOnly = wantsDisksOnly && !toOriginal;
   const [name, nameInput] = useText(exists && !failback ? `${replica?.vm}-restored` : "");
   const [trustDefinition, trustField] = useTrust();
@@ -128,7 +135,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
     source,
     snapshot: snapshot || undefined,
     ...(replace
-      ? { replace: !toOriginal }
+      ? { replace: !toOriginal, restart }
       : {
           as: (copy && name) || undefined,
           pool,
@@ -137,7 +144,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
           disksOnly,
         }),
     toOriginal,
-    live: live && !toOriginal,
+    live: live && !writesImages,
     trustDefinition,
     allowDamage,
     exclude,
@@ -169,8 +176,8 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
               option("--as", copy && name),
               option("--libvirt", !disksOnly && libvirt),
             ]),
-        toOriginal && "--to-original",
-        live && !toOriginal && "--live",
+        toOriginal && "--to-original", restart && "--restart",
+        live && !writesImages && "--live",
         copy && failback && "--failback",
         !replace && disksOnly && "--disks-only",
         trustDefinition && "--trust-definition",
@@ -189,7 +196,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       {replicaFields}
       {snapshotField}
       {error && <ErrorNote error={error} />}
-      {(mirrored || exists === false) && (
+      {offersOriginal && (
         <Checkbox
           label="Write to its original images"
           description={`For disks that were left in place. ${ORIGINAL_EFFECT}`}
@@ -200,7 +207,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       {exists && !toOriginal && (
         <Checkbox
           label="Replace the registered VM"
-          description={REPLACE_EFFECT}
+          description={registered?.mirrored && !offersOriginal ? ORIGINAL_EFFECT : REPLACE_EFFECT}
           name="replace"
           {...replaceInput}
         />
@@ -211,8 +218,8 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
           {poolField}
         </div>
       )}
-      {!toOriginal && (
-        <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
+      {restart && <Note tone="warn">{RESTART_EFFECT}</Note>}
+{!writesImages && ( <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
       )}
       {(replace || !disksOnly) && trustField}
       <Details label="More settings">

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { Fragment } from "react";
 import { Checkbox, TextInput } from "@mantine/core";
 import { useLocation } from "wouter";
 import { diskPath, diskUrl, vmUrl } from "../api/address";
@@ -70,35 +71,47 @@ export function AdoptVmDialog() {
 export function ReleaseVmDialog({ vm }: { vm: string }) {
   const [, navigate] = useLocation();
   const [to, toInput] = useText("/var/lib/libvirt/images");
-  const release = (dryRun: boolean) =>
-    result(
-      (dryRun ? api : longApi).POST("/vms/{vm}/release", {
-        params: { path: { vm } },
-        body: { to, dryRun },
-      }),
-    );
-  const plan = usePlan({ to }, () => release(true), showPlan);
+  const [all, allInput] = useFlag();
+  const [deleteSnapshots, deleteInput] = useFlag();
+  async function release(dryRun: boolean) {
+    const client = dryRun ? api : longApi;
+    const body = { to, deleteSnapshots, dryRun };
+    if (!all) {
+      const report = await result(client.POST("/vms/{vm}/release", { params: { path: { vm } }, body }));
+      return { vms: [report], failures: [], warnings: [] };
+    }
+    const { vms, failed, warnings = [] } = await result(client.POST("/vm-releases", { body }));
+    return { vms, failures: failed.map((each) => `${each.vm}: ${each.problem.detail}`), warnings };
+  }
+  const plan = usePlan({ to, all, deleteSnapshots }, () => release(true), ({ vms, failures }) => (
+    <>
+      {vms.map((report) => <Fragment key={report.vm}>{showPlan(report)}</Fragment>)}
+      <Warnings of={failures} />
+    </>
+  ));
   async function run() {
-    const report = await release(false);
+    const { vms, failures, warnings } = await release(false);
     navigate("/");
-    return { text: `Released ${vm} onto files in ${to}.`, warnings: remarks(report) };
+    return {
+      text: `Released ${all ? count(vms.length, "VM") : vm} onto files in ${to}.`,
+      failed: failures.length > 0,
+      warnings: [...failures, ...vms.flatMap(remarks), ...warnings],
+    };
   }
   return (
     <ActionDialog
-      title={`Release ${vm}`}
+      title={`Release ${all ? "all VMs" : vm}`}
       submitLabel="Release"
-      command={command("vm release", vm, "--to", to || "DIRECTORY")}
+      destructive={deleteSnapshots}
+      command={command("vm release", all ? "--all" : vm, "--to", to || "DIRECTORY", deleteSnapshots && "--delete-snapshots")}
       plan={plan}
       run={run}
     >
       <TextInput
         label="Directory"
-        description="The VM continues on standalone qcow2 files there, without Varve."
-        required
-        data-autofocus
-        name="to"
-        {...toInput}
-      />
+        description="The VM continues on standalone qcow2 files there." required data-autofocus name="to" {...toInput} />
+ <Checkbox label="Delete the snapshots" description="This cannot be undone. A VM that is off and has no clones then needs no space for a copy." name="deleteSnapshots" {...deleteInput} />
+ <Checkbox label="Release all VMs" name="all" {...allInput} />
     </ActionDialog>
   );
 }

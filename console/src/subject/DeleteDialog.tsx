@@ -12,7 +12,7 @@ import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { DeletePreview, previewQuery } from "./DeletePreview";
-import { disksOf, storedParts, usePool } from "./subject";
+import { disksOf, hasBackupsOnly, usePool } from "./subject";
 import { address, type Part, recoverVm, reference, undeleteDisk, undeleteSnapshots } from "./undo";
 
 const DISK = "/pools/{pool}/disks/{disk}";
@@ -173,7 +173,8 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   const [, navigate] = useLocation();
   const [chosen, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
   const path = { vm: vm.name };
-  const what = vm.mirrored ? `the ${storedParts(vm)} of ${vm.name}` : vm.name;
+  const unregisters = hasBackupsOnly(vm);
+ const what = vm.mirrored ? `the mirrors of ${vm.name}` : vm.name;
   const query = useQuery({
     queryKey: ["delete-vm-preview", vm.name],
     gcTime: 0,
@@ -196,7 +197,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
       };
     navigate("/");
     return {
-      text: `Deleted ${what}. ${outcome(done.deletions, done.freedBytes + (query.data?.memoryBytes ?? 0))}`,
+      text: unregisters ? `Unregistered ${vm.name}.` : `Deleted ${what}. ${outcome(done.deletions, done.freedBytes + (query.data?.memoryBytes ?? 0))}`,
       warnings: [
         ...(done.undefineCommand ? [`To delete its definition too: ${done.undefineCommand}`] : []),
         ...heldWarning(done.heldBytes),
@@ -209,8 +210,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   return (
     <ActionDialog
       title={
-        vm.direct && vm.snapshots.length === 0
-          ? `Delete ${what}`
+        unregisters ? `Unregister ${vm.name}`
           : `Delete ${what} with ${vm.mirrored ? "their" : "its disks and"} snapshots`
       }
       submitLabel="Delete"
@@ -224,12 +224,12 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
           <>
             {vm.mirrored && <Note tone="info">The VM and its own disks are not changed.</Note>}
             <Note tone="bad">
-              Deletes {previews.map(({ disk }) => disk).join(", ")}
+              {unregisters ? `Unregisters ${vm.name}` : `Deletes ${previews.map(({ disk }) => disk).join(", ")}`}
               {undefines && ", and its libvirt domain"}. Replicas and backups stay
               {excluded.map(({ source }) => `, and so does ${source}`)}.
               {ended.length > 0 && ` Ends ${ended.join(", ")}.`}
             </Note>
-            <DeletePreview previews={previews} memoryBytes={memoryBytes} detailed />
+            {!unregisters && <DeletePreview previews={previews} memoryBytes={memoryBytes} detailed />}
           </>
         )}
       </Loaded>

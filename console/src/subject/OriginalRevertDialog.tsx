@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { api, result, resultWith } from "../api/client";
+import { isRunning } from "./subject";
+import { api, result, resultWith, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command } from "../format/command";
 import { place } from "../format/place";
 import { useExcludedDisks } from "../protection/choices";
-import { ORIGINAL_EFFECT, OriginalImages } from "../protection/RestoreDialog";
+import { ORIGINAL_EFFECT, OriginalImages, RESTART_EFFECT } from "../protection/RestoreDialog";
 import { ActionDialog } from "../ui/ActionDialog";
 import { usePlan } from "../ui/plan";
 import { Note, Warnings } from "../ui/states";
@@ -13,17 +14,18 @@ import { Note, Warnings } from "../ui/states";
 const REVERT = "/vms/{vm}/snapshots/{snapshot}/revert";
 
 type Props = {
-  vm: string;
-  name: string;
+  vm: Schemas["Vm"]; name: string;
   /** The snapshot as NAME#ID. */
   target: string;
 };
 
 /** Reverts a VM whose disks were left in place. The plan shows the paths before any is written. */
-export function OriginalRevertDialog({ vm, name, target }: Props) {
+export function OriginalRevertDialog({ vm: subject, name, target }: Props) {
+ const vm = subject.name;
+ const restart = isRunning({ vm: subject });
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
   const params = { path: { vm, snapshot: target } };
-  const body = { toOriginal: true, exclude };
+  const body = { toOriginal: true, restart, exclude };
   const plan = usePlan(
     body,
     () =>
@@ -53,13 +55,14 @@ export function OriginalRevertDialog({ vm, name, target }: Props) {
   return (
     <ActionDialog
       title={`Revert ${vm} to ${name}`}
-      submitLabel="Write to the original images"
+      submitLabel={restart ? "Revert and restart" : "Write to the original images"}
       destructive
-      command={command("vm revert", `${vm}@${name}`, "--to-original", excludeOptions)}
+      command={command("vm revert", `${vm}@${name}`, !subject.program && "--to-original", restart && "--restart", excludeOptions)}
       plan={plan}
       run={run}
     >
       <Note tone="info">{ORIGINAL_EFFECT}</Note>
+{restart && <Note tone="warn">{RESTART_EFFECT}</Note>}
       {excludeField}
     </ActionDialog>
   );

@@ -75,7 +75,7 @@ export function StateRow(props: Props) {
           needs={vm.mirrored ? "admin" : undefined}
           dialog={
             vm.mirrored ? (
-              <OriginalRevertDialog vm={vm.name} name={state.selector} target={target} />
+              <OriginalRevertDialog vm={vm} name={state.selector} target={target} />
             ) : (
               <RevertDialog subject={{ vm, disk }} name={state.selector} target={target} />
             )

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { hasBackupsOnly } from "./subject";
 import { SegmentedControl } from "@mantine/core";
 import { diskUrl, vmUrl } from "../api/address";
 import { FilesTab } from "../files/FilesTab";
@@ -34,7 +35,7 @@ export function SubjectTabs({ subject, tab }: { subject: Subject; tab: string | 
   if (!vm?.mirrored) links.push([href("serving"), "Serving"]);
   if (vm) links.splice(1, 0, [href("timeline"), "Timeline"], [href("protection"), "Protection"]);
   // A VM with direct backups has nothing in a pool to show.
-  const backupsOnly = vm?.direct && vm.snapshots.length === 0;
+  const backupsOnly = vm && hasBackupsOnly(vm);
   const shown = backupsOnly && tab !== "protection" ? "timeline" : tab;
   return (
     <>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { FirstSnapshotDialog } from "../relocate/FirstSnapshotDialog";
 import { Menu } from "@mantine/core";
 import { IconPlayerPlay, IconPower, IconShield } from "@tabler/icons-react";
 import { result, type Schemas } from "../api/client";
@@ -14,7 +15,7 @@ import { DeleteVmDialog } from "./DeleteDialog";
 import { FlattenVmDialog } from "./FlattenVmDialog";
 import { RenameVmDialog } from "./RenameVmDialog";
 import { StopVmDialog } from "./StopVmDialog";
-import { isRunning, storedParts } from "./subject";
+import { isRunning, hasBackupsOnly } from "./subject";
 import { TakeButton } from "./TakeDialog";
 
 type Vm = Schemas["Vm"];
@@ -73,7 +74,10 @@ export function VmActions({ vm, disk, protection }: Props) {
       >
         Protect
       </ActionButton>
-      {disk && <TakeButton subject={{ disk, vm }} />}
+      {vm.direct && (
+ <ActionButton size="sm" needs="admin" dialog={<FirstSnapshotDialog given={name} />}>Adopt</ActionButton>
+ )}
+ {disk && <TakeButton subject={{ disk, vm }} />}
       <ActionMenu size="sm" label={`More actions for ${name}`}>
         {host ? (
           <ActionItem
@@ -87,9 +91,8 @@ export function VmActions({ vm, disk, protection }: Props) {
             Rename VM
           </ActionItem>
         )}
-        {disk && (
-          <ActionItem dialog={<MoveDialog subject={{ disk, vm }} />}>
-            {vm.mirrored ? `Move its ${storedParts(vm)}` : "Move to another pool"}
+        {disk && !hasBackupsOnly(vm) && ( <ActionItem dialog={<MoveDialog subject={{ disk, vm }} />}>
+            {vm.mirrored ? "Move its mirrors" : "Move to another pool"}
           </ActionItem>
         )}
         {disk && !vm.mirrored && (
@@ -111,7 +114,7 @@ export function VmActions({ vm, disk, protection }: Props) {
           blocked={running && !vm.mirrored && "Stop it first."}
           dialog={<DeleteVmDialog vm={vm} />}
         >
-          {vm.mirrored ? `Delete its ${storedParts(vm)}` : "Delete VM"}
+          {hasBackupsOnly(vm) ? "Unregister" : vm.mirrored ? "Delete its mirrors" : "Delete VM"}
         </ActionItem>
       </ActionMenu>
     </>

@@ -16,7 +16,7 @@ import { Card, PageTitle } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
 import { SubjectTabs } from "./SubjectTabs";
-import { disksOf, storedParts } from "./subject";
+import { disksOf, hasBackupsOnly } from "./subject";
 import { StatusTag } from "./tags";
 import { VmActions } from "./VmActions";
 
@@ -61,7 +61,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
               <ReplaceDialog
                 vm={name}
                 destinations={[
-                  ...(vm.mirrored && storedParts(vm) === "mirrors" ? poolsOf(recorded) : []),
+                  ...(vm.mirrored && !hasBackupsOnly(vm) ? poolsOf(recorded) : []),
                   ...(status.data?.row?.protection.to ?? []),
                 ]}
                 mirrored={Boolean(vm.mirrored)}
@@ -101,7 +101,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
                 <Empty
                   title={
                     vm.mirrored
-                      ? `The ${storedParts(vm)} of this VM cannot be read`
+                      ? `The ${hasBackupsOnly(vm) ? "metadata" : "mirrors"} of this VM cannot be read`
                       : "This VM cannot open its disks"
                   }
                 >

@@ -47,6 +47,5 @@ export function forbidden(capability: Schemas["Capability"] | undefined): string
   return `${capability.reason.replace(/\.?$/, ".")} ${capability.cure ?? ""}`.trim();
 }
 
-/** What a pool has of a VM whose disks stay in place. */
-export const storedParts = (vm: Schemas["Vm"]) =>
-  vm.direct && vm.snapshots.length === 0 ? "records" : "mirrors";
+/** True if no pool has data of a VM. */
+export const hasBackupsOnly = (vm: Schemas["Vm"]) => Boolean(vm.direct) && vm.snapshots.length === 0;

@@ -85,7 +85,7 @@ function SnapshotActions({
         blocked={partial}
         dialog={
           subject.vm?.mirrored ? (
-            <OriginalRevertDialog vm={subject.vm.name} name={name} target={target} />
+            <OriginalRevertDialog vm={subject.vm} name={name} target={target} />
           ) : (
             <RevertDialog subject={subject} name={name} target={target} />
           )

@@ -153,7 +153,15 @@ class BackupRetentionTest {
         state,
         List.of(
             new BackupTarget.Disk(
-                "a", "p/a", disk, generation, snapshot, List.copyOf(history), disk, false, List.of())),
+                "a",
+                "p/a",
+                disk,
+                generation,
+                snapshot,
+                List.copyOf(history),
+                disk,
+                false,
+                List.of())),
         new EmptyDisk(),
         takeOver,
         null);

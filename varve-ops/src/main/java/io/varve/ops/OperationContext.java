@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops;
 
-import java.io.IOException;
-
 import io.varve.api.Problem;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
@@ -10,6 +8,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
+import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.InstantSource;

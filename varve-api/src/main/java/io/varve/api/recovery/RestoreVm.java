@@ -39,11 +39,15 @@ public record RestoreVm(
         boolean failback,
     @Doc("For a backup in a bucket: read the bucket as it was at this time.")
         @Nullable Instant asOf,
-    @Doc("Restore over the VM, wherever its disks are. It keeps its identity and its protection. What is readable is saved first. Only administrators may write to images outside the pools.")
+    @Doc(
+            "Restore over the VM, wherever its disks are. It keeps its identity and its protection."
+                + " What is readable is saved first. Only administrators may write to images"
+                + " outside the pools.")
         boolean replace,
     @AdminOnly
         @Doc(
-            "Like `replace`. If the domain is gone, disks that were left in place are restored to their original paths. Check those with `dryRun` first.")
+            "Like `replace`. If the domain is gone, disks that were left in place are restored to"
+                + " their original paths. Check those with `dryRun` first.")
         boolean toOriginal,
     @Doc(
             "Connect the VM to other networks or bridges, each as `OLD=NEW`. `NEW` is a libvirt"

@@ -3,9 +3,9 @@ package io.varve.api.relocate;
 
 import io.varve.api.Doc;
 import io.varve.api.Judged;
+import io.varve.api.Problem;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import io.varve.api.Problem;
 
 @Doc("What the release of all VMs did, or would do.")
 public record ReleasedVms(

@@ -30,8 +30,9 @@ public record RevertVm(
                 + " default, the nearest of its destinations that has it.")
         @Nullable String fetchFrom,
     @Doc(
-            "If the domain of a VM with mirrors is gone, restore its original images. Any other revert is the same without it.")
-@AdminOnly
+            "If the domain of a VM with mirrors is gone, restore its original images. Any other"
+                + " revert is the same without it.")
+        @AdminOnly
         boolean toOriginal,
     @Doc("If the disks stay in place: leave the disks on these devices as they are.")
         @Nullable List<String> exclude,

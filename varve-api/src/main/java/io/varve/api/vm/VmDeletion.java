@@ -31,7 +31,7 @@ public record VmDeletion(
     @Doc("Until when `defineVm` recovers the VM; absent if it cannot.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Instant recoverableUntil,
-@Doc("The repositories whose backup of the snapshot was deleted; absent if there are none.")
+    @Doc("The repositories whose backup of the snapshot was deleted; absent if there are none.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         List<String> repositories)
     implements Judged {

@@ -23,6 +23,8 @@ public record VmDeletionPreview(
         @Nullable Boolean mirrored,
     @Doc("True if the libvirt definition would be deleted.") boolean undefines,
     @Doc("How long the VM would stay recoverable; 0 if it would not.") long recoverableSeconds,
-@Doc("The repositories whose backup of the snapshot would be deleted; absent if there are none.")
+    @Doc(
+            "The repositories whose backup of the snapshot would be deleted; absent if there are"
+                + " none.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         List<String> repositories) {}

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.vm.Vm;
-
 import io.varve.api.ApiException;
 import io.varve.api.vm.DomainAdoption;
 import io.varve.api.vm.PreviewAdoptions;
+import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.cli.Terminal;
@@ -78,9 +77,15 @@ final class AdoptOption {
     }
     try {
       if (Boolean.TRUE.equals(session.call(VmOperations.SHOW, new VmRequest(vm)).vm().direct())) {
-        List<DomainAdoption> plans = session.call(VmOperations.PREVIEW_ADOPTIONS, new PreviewAdoptions(List.of(vm), exclude.isEmpty() ? null : exclude));
+        List<DomainAdoption> plans =
+            session.call(
+                VmOperations.PREVIEW_ADOPTIONS,
+                new PreviewAdoptions(List.of(vm), exclude.isEmpty() ? null : exclude));
         shown = true;
-        given = !plans.isEmpty() && session.agrees(offer(session, plans), "Adopt it? Otherwise the snapshot is a backup.");
+        given =
+            !plans.isEmpty()
+                && session.agrees(
+                    offer(session, plans), "Adopt it? Otherwise the snapshot is a backup.");
       }
     } catch (ApiException e) {
       if (!e.is("vm-not-found")) {
@@ -124,7 +129,8 @@ final class AdoptOption {
 
   private static boolean hasNoDiskInPool(Session session, String vm) {
     Vm known = session.call(VmOperations.SHOW, new VmRequest(vm)).vm();
- return Boolean.TRUE.equals(known.direct()) || known.disks().stream().allMatch(disk -> disk.disk() == null);
+    return Boolean.TRUE.equals(known.direct())
+        || known.disks().stream().allMatch(disk -> disk.disk() == null);
   }
 
   private ApiException withCommand(ApiException refusal) {

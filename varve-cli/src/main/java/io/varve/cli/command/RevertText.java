@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
 final class RevertText {
   static final String RESTARTS = "A running guest is powered off, and started afterwards. ";
 
- private RevertText() {}
+  private RevertText() {}
 
   /// A line for each original image.
   ///
@@ -51,14 +51,18 @@ final class RevertText {
       String vm,
       String snapshot,
       List<OriginalImage> images,
-      List<DefinitionChange> changes, boolean restart) throws IOException {
+      List<DefinitionChange> changes,
+      boolean restart)
+      throws IOException {
     images(images, false).forEach(session::note);
     VmText.plannedChanges(changes).forEach(session::note);
-    return session.confirmed((restart ? RESTARTS : "") + "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now is saved first."
-            .formatted(
-                snapshot,
-                vm,
-                images.stream().map(OriginalImage::path).collect(Collectors.joining(", "))));
+    return session.confirmed(
+        (restart ? RESTARTS : "")
+            + "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now is saved first."
+                .formatted(
+                    snapshot,
+                    vm,
+                    images.stream().map(OriginalImage::path).collect(Collectors.joining(", "))));
   }
 
   /// The options that decide what happens to the replaced state.

@@ -35,7 +35,8 @@ import picocli.CommandLine.Parameters;
           + " pools with all their snapshots and saved memory, and its libvirt domain. Its"
           + " schedule, replication and boot tests end. Replicas, backups, disks outside pools and"
           + " fast clones stay. To only unregister a VM, use 'varve vm remove'. A list such as"
-          + " app,db needs @NAME. If the disks were left in place, only their mirrors are deleted; with direct backups, VM@NAME deletes that backup.",
+          + " app,db needs @NAME. If the disks were left in place, only their mirrors are deleted;"
+          + " with direct backups, VM@NAME deletes that backup.",
       "",
       "A VM with a snapshot that you have taken stays recoverable for 24 hours, unless space is"
           + " short: 'varve vm define VM' restores it with its definition, UEFI variables and TPM"
@@ -130,9 +131,13 @@ final class VmDelete extends Action {
 
   private static List<String> lines(Session session, VmDeletionPreview preview) {
     if (!preview.repositories().isEmpty()) {
- return List.of("%s@%s: would be deleted from %s".formatted(preview.vm(), preview.snapshot(), String.join(", ", preview.repositories())));
- }
- List<String> lines = new ArrayList<>(); for (DiskDeletionPreview disk : preview.previews()) {
+      return List.of(
+          "%s@%s: would be deleted from %s"
+              .formatted(
+                  preview.vm(), preview.snapshot(), String.join(", ", preview.repositories())));
+    }
+    List<String> lines = new ArrayList<>();
+    for (DiskDeletionPreview disk : preview.previews()) {
       lines.addAll(
           preview.snapshot() == null
               ? PreviewText.ofDisk(session, disk)
@@ -161,9 +166,10 @@ final class VmDelete extends Action {
 
   private static String question(Session session, VmDeletionPreview preview) {
     if (!preview.repositories().isEmpty()) {
- return "Deletes the backup %s@%s from %s. This cannot be undone.".formatted(preview.vm(), preview.snapshot(), String.join(", ", preview.repositories()));
- }
- List<DiskDeletionPreview> disks = preview.previews();
+      return "Deletes the backup %s@%s from %s. This cannot be undone."
+          .formatted(preview.vm(), preview.snapshot(), String.join(", ", preview.repositories()));
+    }
+    List<DiskDeletionPreview> disks = preview.previews();
     String notes =
         PreviewText.sentences(
             disks.stream().flatMap(disk -> disk.preview().notes().stream()).toList());
@@ -223,9 +229,12 @@ final class VmDelete extends Action {
 
   private static List<String> lines(Session session, VmDeletion deletion) {
     if (!deletion.repositories().isEmpty()) {
- return List.of("%s@%s: deleted from %s".formatted(deletion.vm(), deletion.snapshot(), String.join(", ", deletion.repositories())));
- }
- List<String> lines = new ArrayList<>(DeletionText.lines(session, deletion.report()));
+      return List.of(
+          "%s@%s: deleted from %s"
+              .formatted(
+                  deletion.vm(), deletion.snapshot(), String.join(", ", deletion.repositories())));
+    }
+    List<String> lines = new ArrayList<>(DeletionText.lines(session, deletion.report()));
     if (deletion.snapshot() == null) {
       lines.add(
           "vm %s: %s"

@@ -86,7 +86,8 @@ import picocli.CommandLine.Parameters;
     options = {"--except", "--exclude", "--forget-disk", "--libvirt"},
     text =
         "--all stores a rule, which upkeep also applies to new domains. It moves no disk. A VM"
-            + " inherits the rule's settings. Its own --keep, --to and --dest-keep add to those; any other setting replaces the rule's.")
+            + " inherits the rule's settings. Its own --keep, --to and --dest-keep add to those;"
+            + " any other setting replaces the rule's.")
 @OptionGroup(
     title = "Where the disks are stored",
     options = {"--pool", "--leave-disks", "--bitmaps", "--plain-mirror", "--take-in"},
@@ -94,7 +95,8 @@ import picocli.CommandLine.Parameters;
         "By default, the disks of a named VM move into a pool, which gets a scrub (a checksum"
             + " verification). With --direct, each backup reads only the changes, and the host"
             + " needs no space for a copy. With --leave-disks, each snapshot reads the disks, and"
-            + " stores their changes in mirrors in the pool. A change from mirrors to --direct asks before it frees them.")
+            + " stores their changes in mirrors in the pool. A change from mirrors to --direct asks"
+            + " before it frees them.")
 @OptionGroup(
     title = "Boot tests",
     options = {"--test-boot", "--pattern"})

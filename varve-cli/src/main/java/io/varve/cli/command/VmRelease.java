@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import java.util.ArrayList;
-import io.varve.cli.ExitCode;
 import io.varve.api.relocate.FailedRelease;
-import java.io.IOException;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
+import io.varve.api.relocate.ReleaseVm;
 import io.varve.api.relocate.ReleaseVms;
 import io.varve.api.relocate.ReleasedVms;
-import io.varve.api.relocate.RelocationReport;
-import io.varve.cli.UsageException;
-
-import io.varve.api.relocate.ReleaseVm;
 import io.varve.api.relocate.RelocateOperations;
+import io.varve.api.relocate.RelocationReport;
+import io.varve.cli.ExitCode;
+import io.varve.cli.UsageException;
+import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -24,9 +23,12 @@ import picocli.CommandLine.Parameters;
     name = "release",
     description = {
       "Gives a libvirt VM standalone files again.",
-      "The VM may be running. Each disk is copied to DIR/DISK.qcow2, which the VM uses from then on. The disks and their snapshots stay in the pool until you delete them. If the command is interrupted, run it again.",
+      "The VM may be running. Each disk is copied to DIR/DISK.qcow2, which the VM uses from then"
+          + " on. The disks and their snapshots stay in the pool until you delete them. If the"
+          + " command is interrupted, run it again.",
       "",
-      "Direct backups continue if the VM had them, or if the rule for all domains has them. Any other VM is unregistered: its protection ends, and its replicas and backups stay.",
+      "Direct backups continue if the VM had them, or if the rule for all domains has them. Any"
+          + " other VM is unregistered: its protection ends, and its replicas and backups stay.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -49,7 +51,9 @@ final class VmRelease extends Action {
 
   @Option(
       names = "--delete-snapshots",
-      description = "delete its disks in the pool, with their snapshots; a VM that is off and has no clones then needs no space for a copy")
+      description =
+          "delete its disks in the pool, with their snapshots; a VM that is off and has no clones"
+              + " then needs no space for a copy")
   boolean deleteSnapshots;
 
   @Option(
@@ -60,9 +64,13 @@ final class VmRelease extends Action {
   @Override
   void run(Session session) throws IOException {
     if (all == (vm != null)) {
-      throw new UsageException("vm release needs either a VM or --all", "write: varve vm release VM");
+      throw new UsageException(
+          "vm release needs either a VM or --all", "write: varve vm release VM");
     }
-    if (!dryRun && (all || deleteSnapshots) && session.asks() && !session.confirmed(question(session))) {
+    if (!dryRun
+        && (all || deleteSnapshots)
+        && session.asks()
+        && !session.confirmed(question(session))) {
       return;
     }
     if (vm != null) {
@@ -81,20 +89,27 @@ final class VmRelease extends Action {
   }
 
   private RelocationReport releaseOne(Session session, String name, boolean preview) {
-    return session.call(RelocateOperations.RELEASE_VM, new ReleaseVm(name, session.serverPath(directory), preview, deleteSnapshots));
+    return session.call(
+        RelocateOperations.RELEASE_VM,
+        new ReleaseVm(name, session.serverPath(directory), preview, deleteSnapshots));
   }
 
   private ReleasedVms releaseAll(Session session, boolean preview) {
-    return session.call(RelocateOperations.RELEASE_ALL, new ReleaseVms(session.serverPath(directory), preview, deleteSnapshots));
+    return session.call(
+        RelocateOperations.RELEASE_ALL,
+        new ReleaseVms(session.serverPath(directory), preview, deleteSnapshots));
   }
 
   private String question(Session session) {
-    List<RelocationReport> plans = vm == null ? releaseAll(session, true).vms() : List.of(releaseOne(session, vm, true));
+    List<RelocationReport> plans =
+        vm == null ? releaseAll(session, true).vms() : List.of(releaseOne(session, vm, true));
     plans.forEach(plan -> RelocationText.details(session, plan).forEach(session::note));
     return "Releases %s%s."
         .formatted(
             vm == null ? "all VMs from their pools" : "VM " + vm,
-            deleteSnapshots ? ", and deletes the snapshots in the pools. This cannot be undone" : "");
+            deleteSnapshots
+                ? ", and deletes the snapshots in the pools. This cannot be undone"
+                : "");
   }
 
   private static List<String> lines(Session session, ReleasedVms result) {
@@ -103,6 +118,8 @@ final class VmRelease extends Action {
       lines.add("vm %s: %sreleased".formatted(report.vm(), report.done() ? "" : "would be "));
       lines.addAll(RelocationText.details(session, report));
     }
-    return lines.isEmpty() && result.failed().isEmpty() ? List.of("no VM has a disk in a pool") : lines;
+    return lines.isEmpty() && result.failed().isEmpty()
+        ? List.of("no VM has a disk in a pool")
+        : lines;
   }
 }

@@ -63,8 +63,11 @@ import picocli.CommandLine.Parameters;
             + " key must be allowed to run 'varve copy serve'.")
 @OptionGroup(
     title = "Restore over an existing VM",
- options = {"--restart", "--to-original"},
- text = "With --replace, the VM keeps its identity and its protection, and what is readable is saved first. Disks that were left in place keep their paths, formats and owners, and lost ones are created. A running VM needs --restart.")
+    options = {"--restart", "--to-original"},
+    text =
+        "With --replace, the VM keeps its identity and its protection, and what is readable is"
+            + " saved first. Disks that were left in place keep their paths, formats and owners,"
+            + " and lost ones are created. A running VM needs --restart.")
 @OptionGroup(
     title = "Restore a host, with --all",
     options = {"--take-over", "--before", "--except", "--from-host", "--attach", "--accept"},
@@ -113,8 +116,7 @@ final class VmRestore extends Action {
   @Option(
       names = "--pool",
       paramLabel = "POOL",
-      description =
-          "the pool to restore to; optional with --replace, --resume and --abort")
+      description = "the pool to restore to; optional with --replace, --resume and --abort")
   @Nullable String pool;
 
   @Option(
@@ -150,7 +152,10 @@ final class VmRestore extends Action {
   @Option(names = "--restart", description = "power a running guest off, and start it afterwards")
   boolean restart;
 
-  @Option(names = "--to-original", description = "like --replace; on a new host, disks that were left in place return to their paths")
+  @Option(
+      names = "--to-original",
+      description =
+          "like --replace; on a new host, disks that were left in place return to their paths")
   boolean toOriginal;
 
   @Option(
@@ -222,7 +227,11 @@ final class VmRestore extends Action {
     if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
         || (pool == null ? source != null && !replace && !toOriginal : list)
         || (source == null
-            && (dryRun || replace || toOriginal || restart || allowDamage
+            && (dryRun
+                || replace
+                || toOriginal
+                || restart
+                || allowDamage
                 || asOf.text != null
                 || !exclude.isEmpty()
                 || !networks.isEmpty()))) {
@@ -280,12 +289,16 @@ final class VmRestore extends Action {
 
   private void replace(Session session, String from) throws IOException {
     if (directory != null && !toOriginal) {
-      throw new UsageException("--replace restores to where the VM has its disks", "omit --pool-dir");
+      throw new UsageException(
+          "--replace restores to where the VM has its disks", "omit --pool-dir");
     }
     if (pool != null) {
       createPool(session, pool);
     }
-    if (!dryRun && session.asks() && !confirms(session, session.call(RestoreOperations.RESTORE, request(session, from, true)))) {
+    if (!dryRun
+        && session.asks()
+        && !confirms(
+            session, session.call(RestoreOperations.RESTORE, request(session, from, true)))) {
       return;
     }
     long began = System.nanoTime();
@@ -295,11 +308,16 @@ final class VmRestore extends Action {
 
   private boolean confirms(Session session, RestoredVm plan) throws IOException {
     if (!plan.images().isEmpty()) {
-      return RevertText.confirmImages(session, plan.name(), plan.snapshot(), plan.images(), plan.changes(), restart);
+      return RevertText.confirmImages(
+          session, plan.name(), plan.snapshot(), plan.images(), plan.changes(), restart);
     }
     return session.confirmed(
         "%sReplaces VM %s with @%s of %s. What is readable now stays as a snapshot."
-            .formatted(restart ? RevertText.RESTARTS : "", plan.name(), plan.snapshot(), Times.precise(session, plan.taken())));
+            .formatted(
+                restart ? RevertText.RESTARTS : "",
+                plan.name(),
+                plan.snapshot(),
+                Times.precise(session, plan.taken())));
   }
 
   private RestoreVm request(Session session, String from, boolean preview) {
@@ -321,7 +339,10 @@ final class VmRestore extends Action {
         .network(networks)
         .failback(failback)
         .asOf(asOf.time(session))
-        .replace(replace).toOriginal(toOriginal).restart(restart).build();
+        .replace(replace)
+        .toOriginal(toOriginal)
+        .restart(restart)
+        .build();
   }
 
   private void restoreAll(Session session) throws IOException {
@@ -329,7 +350,8 @@ final class VmRestore extends Action {
         || source == null
         || pool == null
         || Stream.of(name, resume, abort).anyMatch(Objects::nonNull)
-        || Stream.of(live, restart, disksOnly, failback, list, !exclude.isEmpty()).anyMatch(it -> it)) {
+        || Stream.of(live, restart, disksOnly, failback, list, !exclude.isEmpty())
+            .anyMatch(it -> it)) {
       throw new UsageException(
           "the restore of a host needs a source, --all and --pool, and no option for a single VM",
           "write: varve vm restore repo::NAME --all --pool POOL");
@@ -396,7 +418,10 @@ final class VmRestore extends Action {
     for (RestoredDisk disk : vm.disks()) {
       table.row(
           Objects.requireNonNullElse(disk.device(), "-"),
-          disk.disk(), session.size(disk.sizeBytes())); } lines.addAll(vm.images().isEmpty() ? session.table(table, "  ") : List.of());
+          disk.disk(),
+          session.size(disk.sizeBytes()));
+    }
+    lines.addAll(vm.images().isEmpty() ? session.table(table, "  ") : List.of());
     lines.addAll(RevertText.images(vm.images(), !dryRun));
     List<String> extras = new ArrayList<>(List.of(Count.of(vm.snapshots().size(), "snapshot")));
     if (vm.files().stream().anyMatch(file -> file.startsWith("uefi"))) {

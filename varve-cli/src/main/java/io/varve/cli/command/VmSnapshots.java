@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.vm.VmRevertEffect;
-
 import io.varve.api.ApiException;
 import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.snapshot.RequestedKind;
@@ -21,6 +19,7 @@ import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
+import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
@@ -92,10 +91,11 @@ final class VmSnapshots {
       title = "What is included",
       options = {"--exclude", "--force"},
       text =
-          "Each disk has the snapshot as DISK@NAME. It covers every writable disk, or"
-              + " fails. If a disk of a libvirt domain is in no pool, Varve offers to adopt it."
-              + " Disks that 'vm protect --exclude' has excluded, or that are marked"
-              + " snapshot='no', are left out and listed. For a VM with direct backups, the snapshot is a backup unless the VM is adopted.")
+          "Each disk has the snapshot as DISK@NAME. It covers every writable disk, or fails. If a"
+              + " disk of a libvirt domain is in no pool, Varve offers to adopt it. Disks that 'vm"
+              + " protect --exclude' has excluded, or that are marked snapshot='no', are left out"
+              + " and listed. For a VM with direct backups, the snapshot is a backup unless the VM"
+              + " is adopted.")
   @OptionGroup(
       title = "The kind of snapshot",
       options = {"--kind"},
@@ -172,8 +172,9 @@ final class VmSnapshots {
         return;
       }
       Point point = new Point(list.single(), given.snapshot());
- adoption.offerInsteadOfBackup(session, point.vm(), exclude);
- adoption.call(session, list.vms(), exclude, adopt -> take(session, point, adopt))
+      adoption.offerInsteadOfBackup(session, point.vm(), exclude);
+      adoption
+          .call(session, list.vms(), exclude, adopt -> take(session, point, adopt))
           .ifPresent(taken -> {
             List<String> lines = new ArrayList<>(adoption.lines(session, taken.adoption()));
             lines.addAll(VmText.taken(taken));
@@ -263,7 +264,6 @@ final class VmSnapshots {
         "  varve vm revert shop@before-upgrade --keep-as broken",
         "  varve vm revert shop@monday --restart --yes",
         "  varve vm revert app,db@release-7 --restart",
-        
       })
   @OptionGroup(
       title = "Common options",
@@ -300,8 +300,11 @@ final class VmSnapshots {
   @OptionGroup(
       title = "Disks that were left in place",
       options = {"--to-original", "--exclude", "--allow-damage"},
-      text = "Varve saves the images as a held snapshot or a backup, writes the blocks that differ, creates lost images, and restores the definition. If it is interrupted, repeat it.")
-@OptionGroup(
+      text =
+          "Varve saves the images as a held snapshot or a backup, writes the blocks that differ,"
+              + " creates lost images, and restores the definition. If it is interrupted, repeat"
+              + " it.")
+  @OptionGroup(
       title = "Several VMs",
       text =
           "With a list such as app,db, all VMs are checked first, and no guest runs until"
@@ -464,7 +467,9 @@ final class VmSnapshots {
       if (preview.fetchFrom() != null) {
         lines.add("  it would be fetched from " + preview.fetchFrom());
       }
-      if (preview.images().isEmpty()) { lines.add("  disks: " + String.join(", ", preview.disks())); }
+      if (preview.images().isEmpty()) {
+        lines.add("  disks: " + String.join(", ", preview.disks()));
+      }
       lines.addAll(RevertText.images(preview.images(), false));
       if (!preview.files().isEmpty()) {
         lines.add("  firmware state: " + String.join(", ", preview.files()));
@@ -476,7 +481,9 @@ final class VmSnapshots {
       }
       if (keeping.keepAs != null) {
         lines.add("  the current state would be kept as @" + keeping.keepAs);
-      } else if (!preview.images().isEmpty()) { lines.add("  the current state would be saved first"); } else if (preview.discardsChanges()) {
+      } else if (!preview.images().isEmpty()) {
+        lines.add("  the current state would be saved first");
+      } else if (preview.discardsChanges()) {
         lines.add(
             "  what was written since the last snapshot "
                 + RevertText.fate(preview.recoverableSeconds(), preview.undoProblem()));
@@ -486,10 +493,10 @@ final class VmSnapshots {
 
     private boolean isConfirmed(Session session, RevertVm request) throws IOException {
       if (toOriginal && !session.asks()) {
- return true;
- }
- VmRevertPreview preview;
- try {
+        return true;
+      }
+      VmRevertPreview preview;
+      try {
         preview = session.call(VmOperations.PREVIEW_REVERT, request);
       } catch (ApiException e) {
         if (!e.is("vm-stranded")) {
@@ -498,9 +505,17 @@ final class VmSnapshots {
         return session.confirmed(e.problem().detail() + ". Moves it to this host, and reverts it.");
       }
       if (!preview.images().isEmpty()) {
- return !session.asks() || RevertText.confirmImages(session, preview.vm(), preview.snapshot(), preview.images(), preview.definitionChanges(), preview.effect() == VmRevertEffect.RESTART);
- }
- VmText.announcePause(session, request.vm(), preview.memoryPauseBytes()); return !preview.needsConfirmation() || session.confirmed(question(preview));
+        return !session.asks()
+            || RevertText.confirmImages(
+                session,
+                preview.vm(),
+                preview.snapshot(),
+                preview.images(),
+                preview.definitionChanges(),
+                preview.effect() == VmRevertEffect.RESTART);
+      }
+      VmText.announcePause(session, request.vm(), preview.memoryPauseBytes());
+      return !preview.needsConfirmation() || session.confirmed(question(preview));
     }
 
     private String question(VmRevertPreview preview) {

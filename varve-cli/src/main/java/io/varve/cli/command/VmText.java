@@ -183,7 +183,8 @@ final class VmText {
   static Table disks(Vm vm) {
     Table table = new Table(Column.left("DEVICE"), Column.left("DISK"), Column.left("FILE"));
     for (VmDisk disk : vm.disks()) {
-      table.row(or(disk.device(), "-"), vm.direct() == null ? or(disk.disk(), "-") : "-", disk.file());
+      table.row(
+          or(disk.device(), "-"), vm.direct() == null ? or(disk.disk(), "-") : "-", disk.file());
     }
     for (ExcludedDisk disk : vm.excluded()) {
       if (vm.disks().stream().noneMatch(listed -> Objects.equals(listed.device(), disk.device()))) {

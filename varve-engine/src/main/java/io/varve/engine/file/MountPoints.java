@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.file;
 
-import java.nio.file.AtomicMoveNotSupportedException;
-import java.nio.file.FileSystemException;
-import java.nio.file.StandardCopyOption;
-import java.util.UUID;
-
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.ffi.Errno;
@@ -18,11 +13,15 @@ import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AtomicMoveNotSupportedException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Stream;
 
 /// Tells a mounted drive from its empty mount point.
@@ -58,8 +57,8 @@ public final class MountPoints {
   }
 
   /// True if a hard link can connect two directories, which it cannot across two bind mounts of one
-  /// file system. `rename` compares the mounts before it looks for the file, so a missing file shows
-  /// that without changing anything.
+  /// file system. `rename` compares the mounts before it looks for the file, so a missing file
+  /// shows that without changing anything.
   public static boolean isSameMount(Path one, Path other) throws IOException {
     if (!Files.getAttribute(one, "unix:dev").equals(Files.getAttribute(other, "unix:dev"))) {
       return false;

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal;
 
-import java.util.Optional;
-import io.varve.engine.internal.store.pool.PoolDirectory;
-import io.varve.engine.view.ReleaseSpec;
-
 import io.varve.engine.Clones;
 import io.varve.engine.Copies;
 import io.varve.engine.Diffs;
@@ -41,6 +37,7 @@ import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
+import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolSupervisor;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.vm.VmComponents;
@@ -66,6 +63,7 @@ import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.OwnJobs;
+import io.varve.engine.view.ReleaseSpec;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.view.VmIntakes;
@@ -78,6 +76,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
@@ -188,7 +187,8 @@ public final class Engine implements Varve, Internals {
 
   @Override
   public Optional<Path> unknownPoolOf(Path file) {
-    return Problems.guard(() -> PoolDirectory.unknownAround(file, store.context.read(tx -> tx.pools())));
+    return Problems.guard(
+        () -> PoolDirectory.unknownAround(file, store.context.read(tx -> tx.pools())));
   }
 
   @Override

@@ -73,7 +73,9 @@ public interface Restores {
       Target target,
       Map<String, String> networks,
       boolean sharedNetworks,
-      @Nullable PlannedRestores planned, boolean willStop, @Nullable String keepAs) {
+      @Nullable PlannedRestores planned,
+      boolean willStop,
+      @Nullable String keepAs) {
     /// Starts a request that restores the latest snapshot into new disks, and defines the VM.
     public static Builder of(String source, String vm, String pool) {
       return new Builder(
@@ -91,7 +93,11 @@ public interface Restores {
               List.of(),
               false,
               Target.NEW_DISKS,
-              Map.of(), false, null, false, null));
+              Map.of(),
+              false,
+              null,
+              false,
+              null));
     }
 
     public boolean replace() {
@@ -120,8 +126,8 @@ public interface Restores {
       private Map<String, String> networks;
       private boolean sharedNetworks;
       private @Nullable PlannedRestores planned;
- private boolean willStop;
- private @Nullable String keepAs;
+      private boolean willStop;
+      private @Nullable String keepAs;
 
       private Builder(Spec from) {
         source = from.source;
@@ -139,7 +145,9 @@ public interface Restores {
         target = from.target;
         networks = from.networks;
         sharedNetworks = from.sharedNetworks;
-        planned = from.planned; willStop = from.willStop; keepAs = from.keepAs;
+        planned = from.planned;
+        willStop = from.willStop;
+        keepAs = from.keepAs;
       }
 
       public Builder source(String value) {
@@ -243,7 +251,10 @@ public interface Restores {
             allowDamage,
             target,
             networks,
-            sharedNetworks, planned, willStop, keepAs);
+            sharedNetworks,
+            planned,
+            willStop,
+            keepAs);
       }
     }
   }

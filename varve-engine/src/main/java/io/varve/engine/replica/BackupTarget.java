@@ -42,7 +42,9 @@ public interface BackupTarget {
       long generation,
       ReplicaSnapshot snapshot,
       List<ReplicaSnapshot> history,
-      UUID family, boolean isClone, List<UUID> predecessors) {}
+      UUID family,
+      boolean isClone,
+      List<UUID> predecessors) {}
 
   /// @param isNew false if the target already had this backup
   /// @param bytes that were uploaded, by [Disk#name]

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
-import java.util.Optional;
-
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.file.HangGuard;
@@ -26,6 +24,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
@@ -94,7 +93,8 @@ public interface Internals {
   /// The dry run of an adoption into a pool that would be created in the directory `parent`.
   Relocation previewAdoption(VmAdoptSpec spec, Path parent);
 
-  /// The directory of the pool that has this layer, unless the file is none or the home has that pool.
+  /// The directory of the pool that has this layer, unless the file is none or the home has that
+  /// pool.
   Optional<Path> unknownPoolOf(Path file);
 
   /// A disk whose file is moved has no bytes to copy.

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.backup;
 
-import java.util.function.Function;
-import io.varve.engine.NotFoundException;
-import java.util.stream.Stream;
-
 import io.varve.api.ApiException;
 import io.varve.api.backup.BackupListing;
 import io.varve.api.backup.BackupOperations;
@@ -29,6 +25,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.Copies;
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
@@ -48,7 +45,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The handlers of [BackupOperations].
@@ -174,7 +173,8 @@ public final class BackupHandlers {
 
   private static StoredBackup delete(DeleteBackup request, OperationContext context)
       throws IOException {
-        return delete(request.repository(), list -> list.select(request.name(), request.snapshot()), context);
+    return delete(
+        request.repository(), list -> list.select(request.name(), request.snapshot()), context);
   }
 
   /// Deletes the backup of a VM's state.
@@ -184,7 +184,9 @@ public final class BackupHandlers {
         repository,
         list ->
             list.backups().stream()
-                .filter(each -> Stream.ofNullable(each.manifest().state()).anyMatch(it -> it.id().equals(state)))
+                .filter(each ->
+                    Stream.ofNullable(each.manifest().state())
+                        .anyMatch(it -> it.id().equals(state)))
                 .max(Backup.ORDER)
                 .orElseThrow(() ->
                     new NotFoundException(

@@ -12,7 +12,6 @@ import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.view.DirectVms;
-import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.repository.RepositoryTarget;

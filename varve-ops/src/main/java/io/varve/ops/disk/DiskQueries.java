@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.disk;
 
-import java.util.ArrayList;
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.disk.DeletedDisk;
 import io.varve.api.disk.DeletedDiskList;
 import io.varve.api.disk.DiskAttachment;
@@ -29,9 +26,11 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.pool.LowSpaceCheck;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.sharing.OwnerHosts;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -43,13 +42,12 @@ public final class DiskQueries {
   private DiskQueries() {}
 
   static DiskList list(ListDisks request, OperationContext context) {
-    List<DiskView> all = new ArrayList<>(matching(context.varve(), request.pool(), request.match()));
+    List<DiskView> all =
+        new ArrayList<>(matching(context.varve(), request.pool(), request.match()));
     if (request.pool() == null && RecordsPool.isHidden(RecordsPool.NAME, context)) {
       all.removeIf(disk -> disk.pool().equals(RecordsPool.NAME));
     }
-    Page<DiskView> page = Page.of(all,
-            request.limit(),
-            request.offset());
+    Page<DiskView> page = Page.of(all, request.limit(), request.offset());
     Accounts accounts = new Accounts(context);
     if (!request.noSpace()) {
       page.items().stream().map(DiskView::pool).distinct().forEach(accounts::addDisks);

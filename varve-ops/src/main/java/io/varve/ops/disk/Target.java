@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.disk;
 
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.ApiException;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.pool.BackupPoolGuard;
+import io.varve.ops.pool.RecordsPool;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +17,7 @@ public record Target(String pool, String name) {
     DiskAddress address = Addresses.disk(pool, name);
     if (pool != null) {
       RecordsPool.requireOther(pool, context);
- return new Target(pool, address.disk());
+      return new Target(pool, address.disk());
     }
     List<String> pools = RecordsPool.others(context);
     if (pools.size() == 1) {

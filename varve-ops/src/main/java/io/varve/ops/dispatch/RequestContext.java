@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.dispatch;
 
-import io.varve.ops.policy.PolicyResolver;
-import io.varve.ops.protection.ProtectionHandlers;
-import java.io.UncheckedIOException;
-
 import io.varve.api.ApiException;
 import io.varve.api.Channel;
 import io.varve.api.Observer;
@@ -20,11 +16,14 @@ import io.varve.ops.Problems;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.protection.ProtectionHandlers;
 import io.varve.ops.protection.SettingsCapture;
 import io.varve.ops.run.RunRecorder;
 import io.varve.ops.sharing.Router;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.HashMap;

@@ -16,7 +16,6 @@ import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.text.Names;
 import io.varve.engine.view.Internals;
-import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;

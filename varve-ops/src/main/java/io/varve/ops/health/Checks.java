@@ -74,7 +74,7 @@ public final class Checks {
             new Check("VMs", vms::coverage),
             new Check("restores", new RestoreChecks(context, inventory, found)::run),
             new Check("domains", new RuleChecks(context, inventory, found, failures)::run),
- new Check("drills", new DrillChecks(context, found)::run),
+            new Check("drills", new DrillChecks(context, found)::run),
             new Check("hooks", upkeep::hooks),
             new Check("schedules", schedules::snapshots),
             new Check("snapshots", new FutureDateCheck(context, inventory, found)::run),

@@ -25,7 +25,6 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.text.Count;
-import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.CopyKind;

@@ -119,7 +119,11 @@ record LostVmChecks(OperationContext context, Inventory inventory, Findings foun
 
   /// The repository with the newest direct backup of a VM; null if it has none.
   private @Nullable String directSource(String vm) {
-    return context.internals().mirrors().placement(vm).hasLocalStates() ? null : RestoreSource.of(found, inventory.disksOf(vm)).map(RestoreSource::destination).orElse(null);
+    return context.internals().mirrors().placement(vm).hasLocalStates()
+        ? null
+        : RestoreSource.of(found, inventory.disksOf(vm))
+            .map(RestoreSource::destination)
+            .orElse(null);
   }
 
   /// @param pool of the VM's mirrors, or a repository

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
-import io.varve.api.system.FindingCode;
-import io.varve.api.system.Fix;
-import io.varve.ops.policy.HostRules;
-import java.io.IOException;
-import java.util.List;
-import io.varve.ops.OperationContext;
 import io.varve.api.Permission;
-import io.varve.ops.policy.Policy;
-import io.varve.ops.policy.PolicyResolver;
 import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectionOperations;
-import io.varve.ops.policy.RuleCoverage;
+import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
+import io.varve.ops.OperationContext;
+import io.varve.ops.policy.HostRules;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.RuleCoverage;
 import io.varve.ops.policy.Setting;
-import io.varve.engine.model.FailureCause.Step;
+import java.io.IOException;
+import java.util.List;
 
 /// The domains that a rule for all domains covers, and that lack its backups.
 ///
@@ -53,7 +53,11 @@ record RuleChecks(
   private void report(ProtectHost rule, RuleCoverage.Gap gap) {
     Finding finding =
         found
-            .add(FindingCode.RULE_NOT_MET, ScheduleSubject.vm(gap.name()), gap.problem(), fix(rule, gap))
+            .add(
+                FindingCode.RULE_NOT_MET,
+                ScheduleSubject.vm(gap.name()),
+                gap.problem(),
+                fix(rule, gap))
             .asConsequence();
     if (gap.vm() != null) {
       finding.or(VmChecks.unprotect(gap.name()));

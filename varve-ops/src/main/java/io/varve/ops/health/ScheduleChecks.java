@@ -22,7 +22,6 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Destination;
-import io.varve.engine.view.Mirrors;
 import io.varve.ops.OperationContext;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
-import io.varve.engine.view.DiskPlacement;
-
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.export.ExportOperations;
 import io.varve.api.protection.ProtectionOperations;
@@ -14,6 +12,7 @@ import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Inspection.VmFault;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;

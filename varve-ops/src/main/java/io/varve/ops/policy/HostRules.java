@@ -20,10 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
@@ -34,14 +32,16 @@ public final class HostRules {
   /// @param rule the [#version] that needs no more work for it, or null
   /// @param vm the id of its VM, if it has one
   /// @param ended the user has ended its protection
-  
+
   /// @param applied the settings that it had afterwards, which show a change by another command,
   ///   such as `schedule set`; null during a change
   /// @param summary only in a record of 0.2.0, in place of `overrides` and `applied`
   public record Member(
       @Nullable String rule,
       @Nullable UUID vm,
-      boolean ended, Overrides overrides, @Nullable Policy applied,
+      boolean ended,
+      Overrides overrides,
+      @Nullable Policy applied,
       @Nullable String summary) {}
 
   /// The file of a [Member].
@@ -55,7 +55,9 @@ public final class HostRules {
       int format,
       @Nullable UUID vm,
       boolean ended,
-      List<String> own, @Nullable Map<String, List<String>> applied, @Nullable Map<String, List<String>> added) {}
+      List<String> own,
+      @Nullable Map<String, List<String>> applied,
+      @Nullable Map<String, List<String>> added) {}
 
   private static final String SYSTEM = "qemu:///system";
 
@@ -168,12 +170,18 @@ public final class HostRules {
     for (Setting<?> setting : Setting.INHERITABLE) {
       List<String> added = stored.added == null ? null : stored.added.get(setting.word());
       if (added != null) {
-        overrides = overrides.with(setting, Policy.DEFAULT.withParsed(setting, added, SettingOrigin.VM));
+        overrides =
+            overrides.with(setting, Policy.DEFAULT.withParsed(setting, added, SettingOrigin.VM));
       } else if (own.contains(setting.word())) {
         overrides = overrides.replacing(setting);
       }
     }
-    return new Member(stored.rule, stored.vm, stored.ended, overrides, applied == null ? null : Policy.parse(applied, SettingOrigin.RULE),
+    return new Member(
+        stored.rule,
+        stored.vm,
+        stored.ended,
+        overrides,
+        applied == null ? null : Policy.parse(applied, SettingOrigin.RULE),
         stored.format == 0 ? stored.settings : null);
   }
 
@@ -198,14 +206,19 @@ public final class HostRules {
     Overrides.ADDITIVE.stream()
         .filter(member.overrides::adds)
         .forEach(each -> added.put(each.word(), member.overrides.added().values(each)));
-    StoredMember stored = new StoredMember(
+    StoredMember stored =
+        new StoredMember(
             member.rule,
             null,
             1,
             member.vm,
             member.ended,
-            Setting.INHERITABLE.stream().filter(member.overrides.own()::contains).map(Setting::word).toList(),
-            policy == null ? null : applied, added);
+            Setting.INHERITABLE.stream()
+                .filter(member.overrides.own()::contains)
+                .map(Setting::word)
+                .toList(),
+            policy == null ? null : applied,
+            added);
     if (read(members, domain, StoredMember.class).filter(stored::equals).isEmpty()) {
       members.write(domain, ApiJson.compact(stored));
     }

@@ -7,7 +7,6 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.Mirrors;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -48,7 +47,9 @@ public record Membership(
     Policy actual = records.policy(SettingOrigin.VM);
     if ((records.schedule() == null && !records.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty())
         || (member != null && member.ended())
-        || (member != null && member.summary() != null && !member.summary().equals(summary(records)))) {
+        || (member != null
+            && member.summary() != null
+            && !member.summary().equals(summary(records)))) {
       return Overrides.ALL;
     }
     if (member == null) {
@@ -88,7 +89,9 @@ public record Membership(
     }
     Set<String> own =
         Setting.ordered(
-            now.stream().filter(to -> !ofRule.contains(to) || overrides.added().get(Setting.TO).contains(to)));
+            now.stream()
+                .filter(
+                    to -> !ofRule.contains(to) || overrides.added().get(Setting.TO).contains(to)));
     return overrides.own().contains(setting) && !overrides.adds(setting)
         ? overrides
         : overrides.with(setting, actual.with(Setting.TO, own, SettingOrigin.VM));
@@ -124,8 +127,11 @@ public record Membership(
   /// True if the rule has nothing to set: the VM overrides everything, or has no schedule.
   public boolean isIndependent(Policy policy) {
     return ended
-        || (own().containsAll(Setting.INHERITABLE) && Overrides.ADDITIVE.stream().noneMatch(overrides::adds))
-        || (own().contains(Setting.KEEP) && !overrides.adds(Setting.KEEP) && policy.isDefault(Setting.KEEP));
+        || (own().containsAll(Setting.INHERITABLE)
+            && Overrides.ADDITIVE.stream().noneMatch(overrides::adds))
+        || (own().contains(Setting.KEEP)
+            && !overrides.adds(Setting.KEEP)
+            && policy.isDefault(Setting.KEEP));
   }
 
   public Membership with(Overrides changed) {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.policy;
 
+import io.varve.api.protection.SettingOrigin;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
-import io.varve.engine.model.Keep;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import io.varve.api.protection.SettingOrigin;
 import java.util.stream.Stream;
 
 /// The settings in which a VM differs from the rule for all domains. Its retention and its
@@ -71,11 +71,13 @@ public record Overrides(Set<Setting<?>> own, Policy added) {
     if (setting == Setting.TO) {
       return own.with(
           Setting.TO,
-          Setting.ordered(Stream.concat(own.get(Setting.TO).stream(), rule.get(Setting.TO).stream())),
+          Setting.ordered(
+              Stream.concat(own.get(Setting.TO).stream(), rule.get(Setting.TO).stream())),
           SettingOrigin.VM);
     }
     if (setting == Setting.KEEP) {
-      return own.with(Setting.KEEP, sum(own.get(Setting.KEEP), rule.get(Setting.KEEP)), SettingOrigin.VM);
+      return own.with(
+          Setting.KEEP, sum(own.get(Setting.KEEP), rule.get(Setting.KEEP)), SettingOrigin.VM);
     }
     return setting == Setting.DEST_KEEP
         ? own.with(Setting.DEST_KEEP, destKeep(own, rule), SettingOrigin.VM)

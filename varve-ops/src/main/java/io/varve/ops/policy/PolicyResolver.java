@@ -295,8 +295,7 @@ public record PolicyResolver(OperationContext context) {
         vm != null
             && mirrors().settings(vm).isEmpty()
             && !VmResults.disksInPools(context.internals().rollbacks().inspect(vm)).isEmpty();
-    return owned == domain.inPools()
-        ? null : UNDECIDED;
+    return owned == domain.inPools() ? null : UNDECIDED;
   }
 
   /// True if a domain has no disks, and its VM has not lost any.
@@ -384,7 +383,8 @@ public record PolicyResolver(OperationContext context) {
               ? Optional.of(guest.uuid())
               : id == null ? Optional.empty() : store.domainOf(id);
       if (domain.isPresent()) {
-        new Membership(store, rule, domain.get(), Overrides.NONE, true).finish(id, Policy.DEFAULT, true);
+        new Membership(store, rule, domain.get(), Overrides.NONE, true)
+            .finish(id, Policy.DEFAULT, true);
       }
     }
   }

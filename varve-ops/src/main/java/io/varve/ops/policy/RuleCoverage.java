@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.policy;
 
-import java.util.ArrayList;
-import java.util.stream.Collectors;
-import java.util.HashMap;
+import io.varve.api.protection.ProtectHost;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.VmDirectory;
+import io.varve.ops.OperationContext;
+import io.varve.ops.vm.SelfTestNames;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import io.varve.engine.view.Mirrors;
-import org.jspecify.annotations.Nullable;
 import java.util.Objects;
-import io.varve.ops.OperationContext;
 import java.util.Optional;
-import io.varve.api.protection.ProtectHost;
-import io.varve.engine.model.ScheduleSubject;
-import io.varve.ops.vm.SelfTestNames;
 import java.util.UUID;
-import io.varve.engine.view.VmDirectory;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Compares the domains of a rule for all domains with the protection that they have.
 public record RuleCoverage(OperationContext context, ProtectHost rule) {
@@ -27,7 +27,11 @@ public record RuleCoverage(OperationContext context, ProtectHost rule) {
   /// @param wanted what `vm protect` must be given; null if applying the rule is enough
   /// @param obstacle why neither helps; null if there is none
   public record Gap(
-      String domain, @Nullable String vm, String problem, @Nullable Policy wanted, @Nullable String obstacle) {
+      String domain,
+      @Nullable String vm,
+      String problem,
+      @Nullable Policy wanted,
+      @Nullable String obstacle) {
     public String name() {
       return vm == null ? domain : vm;
     }
@@ -52,10 +56,13 @@ public record RuleCoverage(OperationContext context, ProtectHost rule) {
     if (domain.vm() == null) {
       UUID former = store().member(domain.uuid()).map(HostRules.Member::vm).orElse(null);
       if (context.internals().vmDirectory().suspended().stream()
-          .anyMatch(each -> (former != null && former.equals(each.id())) || (domain.inPools() && each.name().equals(domain.name())))) {
+          .anyMatch(each ->
+              (former != null && former.equals(each.id()))
+                  || (domain.inPools() && each.name().equals(domain.name())))) {
         return "its protection is suspended";
       }
-      if (context.internals().restores().pending().stream().anyMatch(each -> each.name().equals(domain.name()))) {
+      if (context.internals().restores().pending().stream()
+          .anyMatch(each -> each.name().equals(domain.name()))) {
         return "it is being restored";
       }
     }
@@ -79,7 +86,8 @@ public record RuleCoverage(OperationContext context, ProtectHost rule) {
     for (Map.Entry<String, String> each : domains().entrySet()) {
       Policy policy = byUuid.get(each.getKey());
       if ((policy == null || !lacking(policy, wanted).isEmpty())
-          && rule.except().stream().noneMatch(pattern -> HostRules.matches(pattern, each.getValue()))
+          && rule.except().stream()
+              .noneMatch(pattern -> HostRules.matches(pattern, each.getValue()))
           && store().member(each.getKey()).filter(HostRules.Member::ended).isEmpty()) {
         Mirrors.Domain domain = context.internals().mirrors().domain(each.getValue()).orElse(null);
         if (domain != null) {
@@ -119,14 +127,28 @@ public record RuleCoverage(OperationContext context, ProtectHost rule) {
         now.records().isUnprotected()
             ? "the rule for all domains covers it, and has not protected it yet"
             : lacking.stream()
-                .map(each -> each.word() + " " + each.display(each == Setting.DEST_KEEP && ofRule.isDefault(each) ? ofRule.values(Setting.KEEP) : ofRule.values(each)))
-                .collect(Collectors.joining("; ", "it lacks what the rule for all domains has: ", ""));
+                .map(each ->
+                    each.word()
+                        + " "
+                        + each.display(
+                            each == Setting.DEST_KEEP && ofRule.isDefault(each)
+                                ? ofRule.values(Setting.KEEP)
+                                : ofRule.values(each)))
+                .collect(
+                    Collectors.joining("; ", "it lacks what the rule for all domains has: ", ""));
     String blocked =
         undecided
             ? obstacle
-            : now.records().schedule() == null && !now.records().schedulesOf(ScheduleSubject.Kind.DISK).isEmpty()
+            : now.records().schedule() == null
+                    && !now.records().schedulesOf(ScheduleSubject.Kind.DISK).isEmpty()
                 ? "its disks have schedules of their own; see varve schedule list"
                 : null;
-    return Optional.of(new Gap(domain.name(), domain.vm(), problem, wanted == Policy.DEFAULT ? null : wanted, blocked));
+    return Optional.of(
+        new Gap(
+            domain.name(),
+            domain.vm(),
+            problem,
+            wanted == Policy.DEFAULT ? null : wanted,
+            blocked));
   }
 }

@@ -79,7 +79,8 @@ public final class PoolHandlers {
     NameFilter filter = new NameFilter(request.match());
     List<PoolView> pools =
         context.varve().pools().list().stream()
-            .filter(pool -> filter.matches(pool.name()) && !RecordsPool.isHidden(pool.name(), context))
+            .filter(
+                pool -> filter.matches(pool.name()) && !RecordsPool.isHidden(pool.name(), context))
             .toList();
     CopyPlacement placement = new CopyPlacement(context, pools);
     return new PoolList(

@@ -2,21 +2,20 @@
 package io.varve.ops.pool;
 
 import io.varve.api.ApiException;
-import java.util.ArrayList;
-import io.varve.engine.view.Mirrors;
-
 import io.varve.api.Permission;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// The pool that direct backups create in the home if there is none for their records. Users
-/// do not see it.
+/// The pool that direct backups create in the home if there is none for their records. Users do not
+/// see it.
 public final class RecordsPool {
 
   public static final String NAME = "records";

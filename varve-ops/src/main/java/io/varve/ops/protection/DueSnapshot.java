@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.engine.view.DiskPlacement;
-
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.ops.OperationContext;
 import io.varve.ops.RunLog;
 import io.varve.ops.copy.DirectUpkeep;

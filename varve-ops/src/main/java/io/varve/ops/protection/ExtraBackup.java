@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import java.util.stream.Collectors;
-import io.varve.api.protection.ProtectHost;
-import io.varve.ops.policy.RuleCoverage;
-import io.varve.api.run.RunVm;
-import java.util.Set;
-
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.SendDisks;
@@ -16,6 +10,7 @@ import io.varve.api.protection.BackUpHost;
 import io.varve.api.protection.HostBackup;
 import io.varve.api.protection.HostRule;
 import io.varve.api.protection.ListHostRules;
+import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionSetting;
@@ -23,6 +18,7 @@ import io.varve.api.protection.ProtectionStep;
 import io.varve.api.protection.VmPolicy;
 import io.varve.api.run.Run;
 import io.varve.api.run.RunMessage;
+import io.varve.api.run.RunVm;
 import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.engine.CancelledException;
@@ -48,6 +44,7 @@ import io.varve.ops.hook.Notifier;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.policy.HostRules;
 import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.RuleCoverage;
 import io.varve.ops.vm.VmAddresses;
 import io.varve.ops.vm.VmHandlers;
 import java.io.IOException;
@@ -56,6 +53,8 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -143,9 +142,11 @@ final class ExtraBackup {
             .filter(vm -> !vm.state().hasSucceeded())
             .map(RunVm::name)
             .collect(Collectors.toSet());
-    for (RuleCoverage.Gap gap : new RuleCoverage(context, rule).gaps(new PolicyResolver(context).all())) {
+    for (RuleCoverage.Gap gap :
+        new RuleCoverage(context, rule).gaps(new PolicyResolver(context).all())) {
       if (!failed.contains(gap.name())) {
-        run.failed(EventSubject.vm(gap.name()), null, gap.problem(), "For the fix, run: varve status");
+        run.failed(
+            EventSubject.vm(gap.name()), null, gap.problem(), "For the fix, run: varve status");
       }
     }
   }

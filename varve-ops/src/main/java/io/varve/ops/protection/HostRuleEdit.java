@@ -62,7 +62,10 @@ final class HostRuleEdit {
             ? stored.except()
             : request.except();
     String pool = request.pool() == null ? stored.pool() : request.pool();
-    if (request.pool() == null && pool != null && !policy.get(Setting.DIRECT) && RecordsPool.isHidden(pool, context)) {
+    if (request.pool() == null
+        && pool != null
+        && !policy.get(Setting.DIRECT)
+        && RecordsPool.isHidden(pool, context)) {
       pool = null;
     }
     return RequestSettings.withSettings(

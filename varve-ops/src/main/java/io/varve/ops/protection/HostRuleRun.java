@@ -1,13 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import java.util.HashMap;
-import io.varve.ops.policy.Policy;
-import io.varve.ops.repository.RepositoryArchive;
-import io.varve.ops.policy.RuleCoverage;
-import io.varve.engine.model.Schedule;
-import io.varve.engine.view.VmDirectory;
-
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
@@ -27,9 +20,11 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -38,15 +33,18 @@ import io.varve.ops.hook.Failure;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.HostRules;
 import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.Policy;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.RuleCoverage;
 import io.varve.ops.policy.Setting;
 import io.varve.ops.pool.RecordsPool;
-import io.varve.ops.vm.SelfTestNames;
+import io.varve.ops.repository.RepositoryArchive;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -97,11 +95,11 @@ public final class HostRuleRun {
     this.resolver = new PolicyResolver(context);
     this.store = new HostRules(context.home(), rule.libvirt());
     this.rule = rule;
- this.coverage = new RuleCoverage(context, rule);
+    this.coverage = new RuleCoverage(context, rule);
     this.dryRun = dryRun;
     this.inUpkeep = inUpkeep;
     this.forecast = new SpaceForecast(context, dryRun);
- this.histories = new StoredHistories(context);
+    this.histories = new StoredHistories(context);
   }
 
   static HostProtection protect(ProtectHost request, OperationContext context) throws IOException {
@@ -336,8 +334,11 @@ public final class HostRuleRun {
           skipped.add(name + ": excepted");
         } else if (!inUpkeep || member == null || !isSettled(member, scheduled)) {
           Mirrors.Domain domain = domain(each.getKey(), each.getValue()).orElse(null);
-                    if (domain != null) {
-            apply(excepted ? domain : registered(domain), member == null ? store.inherited(domain) : member, excepted);
+          if (domain != null) {
+            apply(
+                excepted ? domain : registered(domain),
+                member == null ? store.inherited(domain) : member,
+                excepted);
           }
         }
       } catch (CancelledException e) {
@@ -373,7 +374,11 @@ public final class HostRuleRun {
     Map<UUID, Schedule> all = new HashMap<>();
     for (Schedule each : context.internals().vmSchedules().stored()) {
       if (each.subject().kind() == ScheduleSubject.Kind.VM) {
-        context.internals().vmDirectory().id(each.subject().name()).ifPresent(id -> all.put(id, each));
+        context
+            .internals()
+            .vmDirectory()
+            .id(each.subject().name())
+            .ifPresent(id -> all.put(id, each));
       }
     }
     return all;
@@ -387,7 +392,8 @@ public final class HostRuleRun {
     return HostRules.version(rule).equals(member.rule())
         && (member.ended()
             || (schedule != null
-                && (applied == null || applied.get(Setting.KEEP).equals(Setting.Retention.of(schedule)))));
+                && (applied == null
+                    || applied.get(Setting.KEEP).equals(Setting.Retention.of(schedule)))));
   }
 
   private ProtectionReport failure(String name, Problem problem, boolean excepted) {
@@ -410,9 +416,7 @@ public final class HostRuleRun {
   /// Registers a domain that has disks in a pool. Upkeep does not, because a clone or a restore may
   /// be about to.
   private Mirrors.Domain registered(Mirrors.Domain domain) throws IOException {
-    if (dryRun
-        || inUpkeep
-        || !PolicyResolver.UNREGISTERED.equals(coverage.obstacle(domain))) {
+    if (dryRun || inUpkeep || !PolicyResolver.UNREGISTERED.equals(coverage.obstacle(domain))) {
       return domain;
     }
     Set<String> taken = new HashSet<>();
@@ -450,10 +454,12 @@ public final class HostRuleRun {
     PolicyChange change =
         new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now);
     change.forecast = forecast;
- change.histories = histories;
+    change.histories = histories;
     change.freesMirrors = freesMirrors;
     change.namesRetention =
-        namesRetention && member != null && !now.records().isUnprotected()
+        namesRetention
+            && member != null
+            && !now.records().isUnprotected()
             && !membership.own().contains(Setting.DEST_KEEP);
     if (inUpkeep && member != null && member.rule() != null && change.isInherited(now.policy())) {
       settle(now, member);

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.engine.DiskAddress;
-
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
@@ -105,7 +104,10 @@ record MirrorSteps(
     }
     requireReadable(request, settings, sources);
     boolean leavesRecords =
-        vm != null && before != null && !settings.direct() && RecordsPool.isHidden(before.pool(), context);
+        vm != null
+            && before != null
+            && !settings.direct()
+            && RecordsPool.isHidden(before.pool(), context);
     if (leavesRecords) {
       settings = settings.withPool(moveRecords(change, Objects.requireNonNull(vm)));
     }
@@ -114,7 +116,9 @@ record MirrorSteps(
       preview = inPool(preview, settings.pool());
     }
     String pool = Addresses.pool(preview.disks().getFirst().mirror());
-    if (change.mirrorPool() != null && !pool.equals(change.mirrorPool()) && !RecordsPool.isHidden(pool, context)) {
+    if (change.mirrorPool() != null
+        && !pool.equals(change.mirrorPool())
+        && !RecordsPool.isHidden(pool, context)) {
       throw ApiException.usage(
           "the mirrors of VM '%s' are in pool %s".formatted(vm, pool),
           "omit `pool`; or move them: varve vm move %1$s --pool %2$s; or run the VM from there: varve vm adopt %3$s --pool %2$s"
@@ -374,11 +378,11 @@ record MirrorSteps(
 
   private String describeDirect() {
     return (isDiskless()
-            ? "none, so only its definition and firmware state are saved"
-            : preview.disks().stream()
-                .map(Mirrors.Disk::device)
-                .collect(
-                    Collectors.joining(", ", "leave in place; back up ", " without a local copy")));
+        ? "none, so only its definition and firmware state are saved"
+        : preview.disks().stream()
+            .map(Mirrors.Disk::device)
+            .collect(
+                Collectors.joining(", ", "leave in place; back up ", " without a local copy")));
   }
 
   private String size() {

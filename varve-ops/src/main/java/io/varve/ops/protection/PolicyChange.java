@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.policy.Overrides;
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
@@ -16,15 +13,16 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.Overrides;
 import io.varve.ops.policy.Policy;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.policy.PolicyResolver.Resolved;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.schedule.MirrorSettings;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -115,7 +113,8 @@ final class PolicyChange {
   private Overrides overrides(Membership former) {
     Policy rule = RequestSettings.of(former.rule());
     Overrides overrides = former.overrides();
-    Policy values = withInterval(given, overrides.adds(Setting.KEEP) ? overrides.added() : now.policy());
+    Policy values =
+        withInterval(given, overrides.adds(Setting.KEEP) ? overrides.added() : now.policy());
     for (Setting<?> setting : Setting.INHERITABLE) {
       if (unset.contains(setting)) {
         overrides = overrides.without(setting);
@@ -132,7 +131,8 @@ final class PolicyChange {
 
   /// Repeating a retention keeps the interval that `schedule set` has given it.
   private static Policy withInterval(Policy given, Policy before) {
-    return given.isSet(Setting.KEEP) && given.get(Setting.KEEP).keep().equals(before.get(Setting.KEEP).keep())
+    return given.isSet(Setting.KEEP)
+            && given.get(Setting.KEEP).keep().equals(before.get(Setting.KEEP).keep())
         ? given.from(before, Setting.KEEP, SettingOrigin.VM)
         : given;
   }
@@ -180,7 +180,7 @@ final class PolicyChange {
     change.namesRetention = namesRetention;
     change.freesMirrors = freesMirrors;
     change.forecast = forecast;
- change.histories = histories;
+    change.histories = histories;
     return change;
   }
 
@@ -192,7 +192,7 @@ final class PolicyChange {
     change.namesRetention = namesRetention;
     change.freesMirrors = freesMirrors;
     change.forecast = forecast;
- change.histories = histories;
+    change.histories = histories;
     return change;
   }
 
@@ -281,8 +281,9 @@ final class PolicyChange {
             inPlace ? Setting.Disks.IN_PLACE : Setting.Disks.IN_POOL,
             SettingOrigin.VM);
     for (Setting<?> setting : Setting.all()) {
-            if (membership != null && membership.overrides().adds(setting)) {
-        policy = policy.from(Overrides.sum(membership.overrides().added(), setting, inherited), setting);
+      if (membership != null && membership.overrides().adds(setting)) {
+        policy =
+            policy.from(Overrides.sum(membership.overrides().added(), setting, inherited), setting);
       } else if (given.isSet(setting)) {
         policy = policy.from(withInterval(given, before), setting);
       } else if (unset.contains(setting) || inherits(setting)) {

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import java.io.IOException;
-import io.varve.ops.OperationContext;
-import io.varve.api.relocate.RelocateOperations;
-
 import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.relocate.RelocateOperations;
 import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.system.Overviews;
+import java.io.IOException;
 
 /// The handlers of [ProtectionOperations], and of releases, which end or continue a protection.
 public final class ProtectionHandlers {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import java.util.Objects;
-
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.protection.ProtectionPart;
@@ -20,6 +18,7 @@ import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -148,7 +147,8 @@ final class ProtectionPlan {
   static void requireOk(ProtectionReport report) {
     for (ProtectionStep step : report.steps()) {
       if (step.problem() != null) {
-        throw failure(step.text() + ": " + step.problem(), Objects.requireNonNullElse(step.cure(), ""));
+        throw failure(
+            step.text() + ": " + step.problem(), Objects.requireNonNullElse(step.cure(), ""));
       }
     }
   }

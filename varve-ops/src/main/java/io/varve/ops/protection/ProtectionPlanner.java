@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
@@ -36,6 +34,7 @@ import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
 import io.varve.ops.pool.CopyPlacement;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.ScheduleHandlers;
@@ -175,7 +174,7 @@ final class ProtectionPlanner {
 
     if (domain != null) {
       address = VmAddresses.LIBVIRT + domain;
- noteWithheld(plan, address);
+      noteWithheld(plan, address);
     }
     VmView vm = known;
     RelocationReport adopted = adoption;
@@ -194,7 +193,7 @@ final class ProtectionPlanner {
     pools().forEach(context::concerns);
     mirrors.add(plan);
     address = mirrors.address();
- noteWithheld(plan, address);
+    noteWithheld(plan, address);
     change = change.forVm(plan.vm());
     return protect(
         plan,
@@ -250,7 +249,7 @@ final class ProtectionPlanner {
 
     Keep keep = keep(plan, current);
     RequestSettings.requireEffect(change.given, change.after);
-        if (!change.isRestore && current.to().isEmpty() && current.bootTest() == null) {
+    if (!change.isRestore && current.to().isEmpty() && current.bootTest() == null) {
       change.histories.addStep(plan, address, destinations);
     }
     RetentionGate gate = new RetentionGate(context, plan.vm(), change.namesRetention);
@@ -317,7 +316,8 @@ final class ProtectionPlanner {
   /// A request for something else is not refused because of a rule that is already in force.
   private boolean changesHistory(ProtectionRecords current) {
     boolean namesRule = change.touches(Setting.KEEP) || change.touches(Setting.TO);
-    return change.isAdopted || !change.before.get(Setting.KEEP).keep().equals(change.after.get(Setting.KEEP).keep())
+    return change.isAdopted
+        || !change.before.get(Setting.KEEP).keep().equals(change.after.get(Setting.KEEP).keep())
         || change.touches(Setting.DEST_KEEP)
         || change.touches(Setting.AWAY)
         || (namesRule
@@ -332,7 +332,9 @@ final class ProtectionPlanner {
       return request.pool();
     }
     List<String> others =
-        RecordsPool.others(context).stream().filter(name -> !change.touches(Setting.TO) || !change.after.get(Setting.TO).contains(name))
+        RecordsPool.others(context).stream()
+            .filter(
+                name -> !change.touches(Setting.TO) || !change.after.get(Setting.TO).contains(name))
             .toList();
     return others.size() == 1 && !new CopyPlacement(context).isBackupPool(others.getFirst())
         ? others.getFirst()
@@ -526,7 +528,8 @@ final class ProtectionPlanner {
     for (PoolView view : Internals.of(varve).poolsWithoutSpace()) {
       String pool = view.name();
       if (view.kind() != PoolKind.VIRTUAL
-          || view.problem() != null || !(pools().contains(pool) || destinations.contains(pool))) {
+          || view.problem() != null
+          || !(pools().contains(pool) || destinations.contains(pool))) {
         continue;
       }
       if (Internals.of(varve).integrity().status(pool).schedule() == null) {

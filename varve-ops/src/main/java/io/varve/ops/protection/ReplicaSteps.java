@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.engine.view.DiskPlacement;
-
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.FailedTransfer;
@@ -22,7 +18,7 @@ import io.varve.engine.model.AwayLimits;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.text.TimeSpan;
 import io.varve.engine.view.DirectVms;
-import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
@@ -34,6 +30,7 @@ import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.policy.ProtectionRecords;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryTarget;
 import java.io.IOException;
@@ -166,7 +163,7 @@ record ReplicaSteps(
           "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),
           "write POOL, HOST:POOL, USER@HOST:POOL or repo::NAME");
     }
-        if (to.isLocalPool()) {
+    if (to.isLocalPool()) {
       RecordsPool.requireOther(to.name(), context);
     }
     if (isAway(to)) {
@@ -210,7 +207,9 @@ record ReplicaSteps(
     Copies copies = context.varve().copies();
     boolean added = copies.follow(what, to, true);
     // The transfer would repeat a read that has just failed.
-    DiskPlacement placement = context.internals().mirrors().placement(plan.vm()); boolean direct = !placement.hasLocalStates(); if (direct
+    DiskPlacement placement = context.internals().mirrors().placement(plan.vm());
+    boolean direct = !placement.hasLocalStates();
+    if (direct
         && plan.hasFailed(ProtectionPart.SNAPSHOT)
         && context
             .internals()
@@ -221,7 +220,8 @@ record ReplicaSteps(
         && !isAway(Destinations.parse(to))) {
       throw ProtectionPlan.failure(to + " has no current backup", "Upkeep tries again.");
     }
-    if (placement == DiskPlacement.MIRRORED && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
+    if (placement == DiskPlacement.MIRRORED
+        && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
       throw ProtectionPlan.failure(
           "there is no snapshot to send to " + to, "Upkeep sends the first one.");
     }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.policy.Overrides;
-
 import static io.varve.api.protection.SettingOrigin.VM;
 import static io.varve.ops.policy.Setting.AWAY;
 import static io.varve.ops.policy.Setting.DEST_KEEP;
@@ -16,7 +14,6 @@ import io.varve.api.protection.ProtectHostBuilder;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectVmBuilder;
 import io.varve.api.protection.ProtectionReport;
-import io.varve.api.protection.ProtectionStep;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.schedule.ScheduleScope;
 import io.varve.api.schedule.SetSchedule;
@@ -37,6 +34,7 @@ import io.varve.ops.goal.Differences;
 import io.varve.ops.goal.Goal;
 import io.varve.ops.policy.HostRules;
 import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.Overrides;
 import io.varve.ops.policy.Policy;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.policy.PolicyResolver.Resolved;
@@ -453,6 +451,4 @@ public final class SettingsRestore {
       context.varve().schedules().set(schedule.withGroup(group.replaceAll("[\\s=]", "_")));
     }
   }
-
-  
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.engine.view.DiskPlacement;
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.system.Redundancy;
 import io.varve.engine.model.PoolKind;
@@ -11,10 +8,12 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Internals;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.vm.VmAddresses;
 import java.util.List;
@@ -66,7 +65,8 @@ final class StorageAdvice {
   static void warnOfMirrorsElsewhere(
       OperationContext context, List<ProtectionReport> vms, String pool) {
     for (ProtectionReport each : vms) {
-      if (each.ok() && context.internals().mirrors().placement(each.vm()) == DiskPlacement.MIRRORED) {
+      if (each.ok()
+          && context.internals().mirrors().placement(each.vm()) == DiskPlacement.MIRRORED) {
         List<String> pools = context.internals().poolsOfVm(each.vm());
         if (!pools.isEmpty() && !pools.contains(pool)) {
           context.warn(

@@ -1,36 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import java.util.ArrayList;
-import io.varve.backup.Backup;
-import io.varve.engine.CancelledException;
-import java.util.stream.Collectors;
-import java.util.Comparator;
-import io.varve.engine.replica.Destination;
-import io.varve.ops.peer.Destinations;
-import java.util.HashMap;
-import java.io.IOException;
-import java.util.List;
-import io.varve.ops.copy.LocalDrive;
-import io.varve.backup.Manifest;
-import java.util.Map;
-import io.varve.engine.view.Mirrors;
-import org.jspecify.annotations.Nullable;
-import io.varve.ops.OperationContext;
-import java.util.Optional;
 import io.varve.api.protection.ProtectionPart;
-import io.varve.engine.replica.ReplicaState;
+import io.varve.backup.Backup;
+import io.varve.backup.Manifest;
 import io.varve.backup.Repository;
-import io.varve.ops.repository.RepositoryAccess;
-import java.util.UUID;
+import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
-import io.varve.engine.view.VmDirectory;
 import io.varve.engine.model.VmDiskView;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.VmDirectory;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.LocalDrive;
+import io.varve.ops.peer.Destinations;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Finds the backups that a repository already has of a domain, as after the loss of the home. A VM
 /// that gets its first destinations continues those that this host has written. For one request.
 final class StoredHistories {
-  private record Stored(VmDirectory.History history, HostSettings settings, Backup newest, Destination in) {}
+  private record Stored(
+      VmDirectory.History history, HostSettings settings, Backup newest, Destination in) {}
 
   private final OperationContext context;
 
@@ -45,7 +46,8 @@ final class StoredHistories {
   void addStep(ProtectionPlan plan, @Nullable String address, List<String> destinations)
       throws IOException {
     List<Map<String, List<Stored>>> repositories = new ArrayList<>();
-    for (String to : address == null || context.cluster().isPresent() ? List.<String>of() : destinations) {
+    for (String to :
+        address == null || context.cluster().isPresent() ? List.<String>of() : destinations) {
       Destination place = Destinations.parse(to);
       if (place.isRepository()) {
         repositories.add(histories(place, plan));
@@ -54,7 +56,8 @@ final class StoredHistories {
     if (address == null || repositories.stream().allMatch(Map::isEmpty)) {
       return;
     }
-    String uuid = context.internals().mirrors().domain(address).map(Mirrors.Domain::uuid).orElse("");
+    String uuid =
+        context.internals().mirrors().domain(address).map(Mirrors.Domain::uuid).orElse("");
     List<Stored> all =
         repositories.stream()
             .flatMap(each -> each.getOrDefault(uuid, List.of()).stream())
@@ -65,14 +68,17 @@ final class StoredHistories {
       return;
     }
     String host = context.internals().hypervisors().hostName();
-    Stored own = all.stream().filter(each -> each.settings.host().equals(host)).findFirst().orElse(null);
+    Stored own =
+        all.stream().filter(each -> each.settings.host().equals(host)).findFirst().orElse(null);
     if (own == null) {
       plan.notes.add(
           "%s has backups of this domain from host %s; they stay, and the new ones are separate"
               .formatted(all.getFirst().in, all.getFirst().settings.host()));
       return;
     }
-    String text = "continue its backups in %s, the newest of which is @%s".formatted(own.in, own.newest.manifest().snapshot());
+    String text =
+        "continue its backups in %s, the newest of which is @%s"
+            .formatted(own.in, own.newest.manifest().snapshot());
     plan.require(
         ProtectionPart.DISKS,
         text,
@@ -119,8 +125,13 @@ final class StoredHistories {
           .filter(disk -> disk.name().equals(member.disk()))
           .forEach(disk -> disks.put(member.device(), disk.id()));
     }
-    long generation = manifest.disks().stream().mapToLong(Manifest.Disk::generation).max().orElse(0);
+    long generation =
+        manifest.disks().stream().mapToLong(Manifest.Disk::generation).max().orElse(0);
     return Optional.of(
-        new Stored(new VmDirectory.History(manifest.source(), disks, generation), settings, newest, place));
+        new Stored(
+            new VmDirectory.History(manifest.source(), disks, generation),
+            settings,
+            newest,
+            place));
   }
 }

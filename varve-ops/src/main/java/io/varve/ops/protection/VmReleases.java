@@ -2,52 +2,54 @@
 package io.varve.ops.protection;
 
 import io.varve.api.ApiException;
-import java.util.ArrayList;
-import io.varve.ops.BitmapWarnings;
-import io.varve.engine.CancelledException;
-import java.util.Comparator;
-import io.varve.engine.replica.Destination;
-import io.varve.engine.DiskAddress;
-import io.varve.engine.model.DiskView;
-import java.time.Duration;
 import io.varve.api.relocate.FailedRelease;
-import java.util.HashMap;
-import io.varve.ops.hook.HookCoverage;
-import java.io.IOException;
-import java.time.Instant;
-import io.varve.engine.view.Internals;
-import java.util.List;
-import java.util.Map;
-import io.varve.ops.policy.Membership;
-import io.varve.engine.view.Mirrors;
-import io.varve.engine.text.Names;
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
-import io.varve.ops.OperationContext;
-import java.util.Optional;
-import java.nio.file.Path;
-import io.varve.ops.policy.Policy;
-import io.varve.ops.policy.PolicyResolver;
-import io.varve.ops.Problems;
-import io.varve.ops.pool.RecordsPool;
-import io.varve.engine.view.ReleaseSpec;
 import io.varve.api.relocate.ReleaseVm;
 import io.varve.api.relocate.ReleaseVms;
 import io.varve.api.relocate.ReleasedVms;
-import io.varve.ops.relocate.RelocateHandlers;
-import io.varve.engine.model.Relocation;
 import io.varve.api.relocate.RelocationReport;
-import io.varve.ops.policy.RequestSettings;
-import io.varve.ops.policy.Setting;
-import java.util.stream.Stream;
+import io.varve.engine.CancelledException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.Relocation;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.text.Names;
+import io.varve.engine.view.Internals;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.ReleaseSpec;
 import io.varve.engine.view.VmDirectory;
+import io.varve.ops.BitmapWarnings;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.hook.HookCoverage;
+import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
+import io.varve.ops.pool.RecordsPool;
+import io.varve.ops.relocate.RelocateHandlers;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Releases VMs from their pools, and decides what becomes of their protection.
-record VmReleases(OperationContext context, Path directory, boolean dryRun, boolean deleteSnapshots) {
+record VmReleases(
+    OperationContext context, Path directory, boolean dryRun, boolean deleteSnapshots) {
   static RelocationReport one(ReleaseVm request, OperationContext context) throws IOException {
-    return new VmReleases(context, Path.of(request.to()), request.dryRun(), request.deleteSnapshots())
+    return new VmReleases(
+            context, Path.of(request.to()), request.dryRun(), request.deleteSnapshots())
         .release(request.vm(), false);
   }
 
@@ -76,7 +78,11 @@ record VmReleases(OperationContext context, Path directory, boolean dryRun, bool
         .filter(vm -> !context.internals().mirrors().placement(vm.name()).isInPlace())
         .sorted(
             Comparator.comparing((VmDirectory.Listing vm) ->
-                    vm.disks().stream().limit(1).flatMap(disk -> Stream.ofNullable(created.get(disk))).findFirst().orElse(Instant.MIN))
+                    vm.disks().stream()
+                        .limit(1)
+                        .flatMap(disk -> Stream.ofNullable(created.get(disk)))
+                        .findFirst()
+                        .orElse(Instant.MIN))
                 .reversed())
         .map(VmDirectory.Listing::name)
         .toList();
@@ -85,7 +91,8 @@ record VmReleases(OperationContext context, Path directory, boolean dryRun, bool
   private RelocationReport release(String vm, boolean freeNames) throws IOException {
     Internals engine = context.internals();
     ReleaseSpec spec = new ReleaseSpec(vm, directory, deleteSnapshots, freeNames, direct(vm));
-    Relocation plan = dryRun || deleteSnapshots || spec.direct() != null ? engine.release(spec, true) : null;
+    Relocation plan =
+        dryRun || deleteSnapshots || spec.direct() != null ? engine.release(spec, true) : null;
     if (plan != null && !dryRun) {
       if (spec.direct() != null) {
         RecordsPool.createIfMissing(RecordsPool.NAME, context);
@@ -94,7 +101,8 @@ record VmReleases(OperationContext context, Path directory, boolean dryRun, bool
     }
     // A block copy carries the bitmaps over, and a file that is moved keeps them.
     Map<String, DiskView> before = new HashMap<>();
-    for (String disk : engine.vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of())) {
+    for (String disk :
+        engine.vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of())) {
       before.put(disk, context.varve().disks().show(DiskAddress.parseDisk(disk)));
     }
     Relocation released = plan != null && dryRun ? plan : engine.release(spec, false);
@@ -136,7 +144,8 @@ record VmReleases(OperationContext context, Path directory, boolean dryRun, bool
             || now.policy().isDefault(Setting.KEEP)
             || now.records().to().stream().noneMatch(to -> Destination.repositoryIn(to).isPresent())
         ? null
-        : new Mirrors.Settings(RecordsPool.NAME, now.records().exclusions(), bitmaps.get(), false, true);
+        : new Mirrors.Settings(
+            RecordsPool.NAME, now.records().exclusions(), bitmaps.get(), false, true);
   }
 
   /// Deletes the snapshots of a disk, and merges its layers into one file.

@@ -8,7 +8,6 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Destination;
-import io.varve.engine.view.Mirrors;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.pool.CopyPlacement;

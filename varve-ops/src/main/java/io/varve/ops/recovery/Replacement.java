@@ -2,27 +2,27 @@
 package io.varve.ops.recovery;
 
 import io.varve.api.ApiException;
-import io.varve.ops.auth.Authorization;
-import io.varve.backup.Backup;
-import java.util.Comparator;
-import io.varve.engine.replica.Destination;
-import io.varve.engine.view.DiskPlacement;
-import java.io.IOException;
-import io.varve.ops.OperationContext;
-import java.util.Optional;
 import io.varve.api.Permission;
-import io.varve.ops.pool.RecordsPool;
-import io.varve.backup.Repository;
-import io.varve.ops.repository.RepositoryAccess;
-import io.varve.ops.repository.RepositoryArchive;
 import io.varve.api.recovery.RestoreVm;
 import io.varve.api.recovery.RestoreVmBuilder;
 import io.varve.api.recovery.RestoredVm;
-import io.varve.engine.recovery.Restores;
-import java.util.stream.Stream;
-import java.util.function.Supplier;
+import io.varve.backup.Backup;
+import io.varve.backup.Repository;
 import io.varve.engine.VarveException;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.view.DiskPlacement;
+import io.varve.ops.OperationContext;
+import io.varve.ops.auth.Authorization;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.pool.RecordsPool;
+import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.repository.RepositoryArchive;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /// A restore over an existing VM. `replace` and `toOriginal` both mean that, and where the VM has
 /// its disks decides what is written.
@@ -38,7 +38,8 @@ public final class Replacement {
   }
 
   /// The request with exactly the field that selects its target.
-  static RestoreVm resolve(RestoreVm request, Destination source, String vm, OperationContext context)
+  static RestoreVm resolve(
+      RestoreVm request, Destination source, String vm, OperationContext context)
       throws IOException {
     if (!request.replace() && !request.toOriginal()) {
       if (request.restart()) {
@@ -48,12 +49,14 @@ public final class Replacement {
     }
     if (request.failback() || request.disksOnly() || request.as() != null) {
       throw ApiException.usage(
-          "`%s` excludes `failback`, `disksOnly` and `as`".formatted(request.toOriginal() ? "toOriginal" : "replace"),
+          "`%s` excludes `failback`, `disksOnly` and `as`"
+              .formatted(request.toOriginal() ? "toOriginal" : "replace"),
           "omit them, or restore into new disks");
     }
     RestoreVmBuilder resolved = request.toBuilder();
     boolean images;
-    if (context.internals().vmDirectory().guest(vm).isPresent() || request.pool() == null && context.internals().vmDirectory().find(vm).isPresent()) {
+    if (context.internals().vmDirectory().guest(vm).isPresent()
+        || request.pool() == null && context.internals().vmDirectory().find(vm).isPresent()) {
       images =
           context.internals().mirrors().placement(vm).isInPlace()
               && (request.toOriginal() || writesImages(vm, context));
@@ -67,15 +70,18 @@ public final class Replacement {
       }
     }
     if (images) {
-      Authorization.require(context.caller(), Permission.ADMINISTER, "a write to images outside the pools");
+      Authorization.require(
+          context.caller(), Permission.ADMINISTER, "a write to images outside the pools");
       if (request.live()) {
-        throw ApiException.usage("`live` needs a VM whose disks are in a pool", "use `start` instead");
+        throw ApiException.usage(
+            "`live` needs a VM whose disks are in a pool", "use `start` instead");
       }
     }
     return resolved.toOriginal(images).replace(!images).build();
   }
 
-  private static boolean wasDirect(RestoreVm request, Destination source, String vm, OperationContext context)
+  private static boolean wasDirect(
+      RestoreVm request, Destination source, String vm, OperationContext context)
       throws IOException {
     try (Repository repository = RepositoryAccess.open(context, source.name(), request.asOf())) {
       return repository.list().backups().stream()
@@ -109,7 +115,8 @@ public final class Replacement {
 
   /// Powers the guest off for a restore that starts it. If that fails before it has changed
   /// anything, the guest boots from its present disks.
-  static RestoredVm withGuestOff(String vm, OperationContext context, Supplier<RestoredVm> restore) {
+  static RestoredVm withGuestOff(
+      String vm, OperationContext context, Supplier<RestoredVm> restore) {
     context.internals().hypervisors().powerOff(vm);
     try {
       return restore.get();
@@ -120,7 +127,8 @@ public final class Replacement {
           context.warn("VM '%s' was powered off, and has been started again".formatted(vm));
         }
       } catch (VarveException again) {
-        context.warn("VM '%s' was powered off, and did not start again: %s".formatted(vm, again.reason()));
+        context.warn(
+            "VM '%s' was powered off, and did not start again: %s".formatted(vm, again.reason()));
       }
       throw e;
     }

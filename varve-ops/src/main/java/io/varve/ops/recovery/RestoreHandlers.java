@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.recovery;
 
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.ApiException;
 import io.varve.api.recovery.PendingRestore;
 import io.varve.api.recovery.RestoreOperations;
@@ -15,13 +13,10 @@ import io.varve.api.vm.ImageAction;
 import io.varve.api.vm.OriginalImage;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Mode;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.view.Mirrors;
-import io.varve.image.words.ShellWord;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.LibvirtDomains;
@@ -29,6 +24,7 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.pool.BackupPoolGuard;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.repository.RepositoryArchive;
 import io.varve.ops.repository.SelectedBackup;
 import java.io.Closeable;
@@ -87,14 +83,18 @@ public final class RestoreHandlers {
   }
 
   private static RestoredVm restore(
-            RestoreVm typed, OperationContext context, UnaryOperator<Restores.Spec> amend, Protector protector)
+      RestoreVm typed,
+      OperationContext context,
+      UnaryOperator<Restores.Spec> amend,
+      Protector protector)
       throws IOException {
     List<String> parts = List.of(typed.source().split("#", 2));
     Destination source = Destinations.parse(parts.getFirst());
     String vm = source.disk();
     if (vm == null) {
       throw ApiException.usage(
-          "'%s' names a pool, but no VM in it".formatted(typed.source()), "write: %s/VM".formatted(source));
+          "'%s' names a pool, but no VM in it".formatted(typed.source()),
+          "write: %s/VM".formatted(source));
     }
     RestoreVm request = Replacement.resolve(typed, source, vm, context);
     if (request.disksOnly() && (request.live() || request.start())) {
@@ -141,7 +141,7 @@ public final class RestoreHandlers {
       throw ApiException.usage(
           "`failback` excludes `live` and `as`", "omit them, or restore into new disks");
     }
-        boolean stops = restarts && Replacement.isRunning(vm, context);
+    boolean stops = restarts && Replacement.isRunning(vm, context);
     if (request.dryRun() || stops) {
       Restores.Plan plan = restores.preview(spec.toBuilder().willStop(stops).build(), links);
       if (request.dryRun()) {

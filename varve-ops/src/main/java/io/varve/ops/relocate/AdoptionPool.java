@@ -1,25 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.relocate;
 
+import io.varve.api.pool.CreatePool;
 import io.varve.engine.file.MountPoints;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.vm.VmBackup;
-
-import io.varve.api.pool.CreatePool;
-import io.varve.engine.model.PoolView;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.CopyPlacement;
 import io.varve.ops.pool.PoolHandlers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.AtomicMoveNotSupportedException;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
@@ -30,7 +26,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,8 +38,8 @@ import org.jspecify.annotations.Nullable;
 ///   permissions and security policies already let QEMU open images
 public record AdoptionPool(String name, @Nullable Path newDirectory) {
   /// @param planned the pools of the other domains of the same request
-  public static AdoptionPool choose(Path image, List<AdoptionPool> planned, OperationContext context)
-      throws IOException {
+  public static AdoptionPool choose(
+      Path image, List<AdoptionPool> planned, OperationContext context) throws IOException {
     Path parent = Objects.requireNonNull(image.getParent());
     List<PoolView> all = context.internals().poolsWithoutSpace();
     CopyPlacement placement = new CopyPlacement(context, all);
@@ -67,7 +62,8 @@ public record AdoptionPool(String name, @Nullable Path newDirectory) {
     Set<String> names = new HashSet<>(context.internals().poolNames());
     for (AdoptionPool other : planned) {
       Path directory = other.newDirectory;
-      if (directory != null && MountPoints.isSameMount(Objects.requireNonNull(directory.getParent()), parent)) {
+      if (directory != null
+          && MountPoints.isSameMount(Objects.requireNonNull(directory.getParent()), parent)) {
         return other;
       }
       names.add(other.name);
@@ -111,7 +107,9 @@ public record AdoptionPool(String name, @Nullable Path newDirectory) {
   public Relocation preview(VmAdoptSpec spec, OperationContext context) {
     return newDirectory == null
         ? context.varve().relocations().adopt(spec)
-        : context.internals().previewAdoption(spec, Objects.requireNonNull(newDirectory.getParent()));
+        : context
+            .internals()
+            .previewAdoption(spec, Objects.requireNonNull(newDirectory.getParent()));
   }
 
   /// The image files among the disks of a domain, without symbolic links.

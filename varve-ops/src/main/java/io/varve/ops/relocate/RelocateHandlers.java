@@ -1,31 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.relocate;
 
-import io.varve.backup.ChunkCache;
-
 import io.varve.api.ApiException;
 import io.varve.api.relocate.AdoptVm;
 import io.varve.api.relocate.MoveDisk;
 import io.varve.api.relocate.MoveVm;
-import io.varve.api.relocate.ReleaseVm;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.RelocatedDisk;
 import io.varve.api.relocate.RelocationReport;
 import io.varve.api.vm.ExcludedDisk;
+import io.varve.backup.ChunkCache;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Relocations;
-import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.view.Mirrors;
-import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
-import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
-import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.pool.CopyPlacement;
@@ -44,7 +38,7 @@ public final class RelocateHandlers {
   public static void register(Handlers handlers) {
     handlers.add(RelocateOperations.ADOPT_VM, RelocateHandlers::adopt);
     handlers.add(RelocateOperations.TAKE_IN, IntakeHandler::takeIn);
-    
+
     handlers.add(RelocateOperations.MOVE_VM, RelocateHandlers::moveVm);
     handlers.add(RelocateOperations.MOVE_DISK, RelocateHandlers::moveDisk);
   }
@@ -61,14 +55,20 @@ public final class RelocateHandlers {
     AdoptionPool pool = pool(request, address, context);
     VmAdoptSpec spec =
         new VmAdoptSpec(
-            address, request.name(), pool.name(), request.exclude(), request.copy(), request.dryRun());
+            address,
+            request.name(),
+            pool.name(),
+            request.exclude(),
+            request.copy(),
+            request.dryRun());
     if (request.dryRun()) {
       return report(pool.preview(spec, context));
     }
     if (pool.newDirectory() != null) {
       // A refusal leaves no pool behind.
       pool.preview(
-          new VmAdoptSpec(address, request.name(), pool.name(), request.exclude(), request.copy(), true),
+          new VmAdoptSpec(
+              address, request.name(), pool.name(), request.exclude(), request.copy(), true),
           context);
       pool.create(context);
     }
@@ -88,8 +88,9 @@ public final class RelocateHandlers {
           .forEach(disk -> devices.add(disk.device()));
       UncoveredDisks.exclude(context, Objects.requireNonNull(adopted.vm()), devices, false);
     }
-        if (inPlace != null && !hadMirrors) {
-      ChunkCache.delete(context.home(), context.internals().vmDirectory().id(inPlace).orElseThrow());
+    if (inPlace != null && !hadMirrors) {
+      ChunkCache.delete(
+          context.home(), context.internals().vmDirectory().id(inPlace).orElseThrow());
       context.replanProtection(inPlace);
     }
     return report(keepCopies(adopted, mirrors, context));
@@ -162,7 +163,7 @@ public final class RelocateHandlers {
       }
       pool = pools.getFirst();
     }
-        RecordsPool.requireOther(pool, context);
+    RecordsPool.requireOther(pool, context);
     context.concerns(pool);
     return pool;
   }
@@ -190,7 +191,7 @@ public final class RelocateHandlers {
 
   private static Relocations towards(String pool, OperationContext context) {
     Authorization.requirePool(context.caller(), pool);
- RecordsPool.requireOther(pool, context);
+    RecordsPool.requireOther(pool, context);
     context.concerns(pool);
     return context.varve().relocations();
   }

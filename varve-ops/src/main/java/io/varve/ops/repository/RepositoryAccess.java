@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.repository;
 
-import io.varve.engine.replica.ReplicaInventory;
-
 import io.varve.api.Permission;
 import io.varve.backup.AutoPrune;
 import io.varve.backup.Backup;
@@ -12,6 +10,7 @@ import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.ops.OperationContext;
@@ -100,7 +99,8 @@ public final class RepositoryAccess {
         });
   }
 
-  /// Lists what [#read(OperationContext, String)] reads, and then the states that restores have saved.
+  /// Lists what [#read(OperationContext, String)] reads, and then the states that restores have
+  /// saved.
   public static List<ReplicaInventory> listWithSaved(OperationContext context, String name)
       throws IOException {
     try (Repository repository = open(context, name, null)) {

@@ -15,7 +15,6 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.Destination;
-import io.varve.engine.view.Mirrors;
 import io.varve.ops.OperationContext;
 import io.varve.ops.retention.RetentionGate;
 import java.io.IOException;
@@ -257,10 +256,11 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
           "Use --keep %s, or shorten both: varve vm protect %s --keep %s --dest-keep %s"
               .formatted(given.union(needed), source.name(), given, given));
     }
-        if (given != null && !requiredByRule(schedule, given).isNone()) {
+    if (given != null && !requiredByRule(schedule, given).isNone()) {
       throw new RefusedException(
           ProblemCode.CONFLICT,
-          "the rule for all domains keeps more backups of VM '%s' than %s".formatted(source.name(), given),
+          "the rule for all domains keeps more backups of VM '%s' than %s"
+              .formatted(source.name(), given),
           "Use --keep " + given.union(requiredByRule(schedule, given)));
     }
     if (text != null) {

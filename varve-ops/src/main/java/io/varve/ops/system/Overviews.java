@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.system;
 
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.Permission;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.protection.Domain;
@@ -26,7 +24,6 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.Mirrors;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.NameFilter;
@@ -41,6 +38,7 @@ import io.varve.ops.health.SnapshotHistory;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.CopyPlacement;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.repository.RepositoryVerifications;
@@ -307,8 +305,7 @@ public final class Overviews {
 
   /// A VM with direct backups is reverted to those.
   private Optional<NewestSnapshot> directBackup(String vm, @Nullable NewestReplica replica) {
-    return replica != null
-            && !context.internals().mirrors().placement(vm).hasLocalStates()
+    return replica != null && !context.internals().mirrors().placement(vm).hasLocalStates()
         ? context
             .internals()
             .directVms()

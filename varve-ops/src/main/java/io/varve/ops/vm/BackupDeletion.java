@@ -2,23 +2,23 @@
 package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
-import io.varve.ops.auth.Authorization;
-import io.varve.ops.backup.BackupHandlers;
-import java.util.stream.Collectors;
-import io.varve.api.vm.DeleteVmSnapshot;
-import io.varve.ops.disk.Deletions;
-import java.time.Duration;
-import java.io.IOException;
-import java.util.List;
-import io.varve.engine.NotFoundException;
-import io.varve.ops.OperationContext;
 import io.varve.api.Permission;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
+import io.varve.api.vm.DeleteVmSnapshot;
 import io.varve.api.vm.TimelineSource;
 import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.model.VmView;
+import io.varve.ops.OperationContext;
+import io.varve.ops.auth.Authorization;
+import io.varve.ops.backup.BackupHandlers;
+import io.varve.ops.disk.Deletions;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
 
 /// Deletes a state that exists only as backups, from each repository of its VM.
 final class BackupDeletion {
@@ -37,7 +37,10 @@ final class BackupDeletion {
     this.context = context;
     VmView vm = VmHandlers.audited(context.internals().rollbacks().inspect(request.vm()), context);
     Timeline timeline = new Timeline(context, vm, null);
-    copies = timeline.copies(request.snapshot()).stream().filter(each -> each.from().isRepository()).toList();
+    copies =
+        timeline.copies(request.snapshot()).stream()
+            .filter(each -> each.from().isRepository())
+            .toList();
     if (copies.isEmpty()) {
       throw new NotFoundException(
           ProblemCode.SNAPSHOT_NOT_FOUND,
@@ -51,7 +54,9 @@ final class BackupDeletion {
             "%s may have %s too: %s".formatted(source.to(), label(), source.problem()),
             "To delete it only where it was found: "
                 + copies.stream()
-                    .map(each -> "varve backup delete %s %s@%s".formatted(each.from().name(), each.state().vm(), each.state().name()))
+                    .map(each ->
+                        "varve backup delete %s %s@%s"
+                            .formatted(each.from().name(), each.state().vm(), each.state().name()))
                     .collect(Collectors.joining("; ")));
       }
     }
@@ -67,7 +72,17 @@ final class BackupDeletion {
 
   VmDeletionPreview preview() {
     return new VmDeletionPreview(
-        request.vm(), request.snapshot(), List.of(), List.of(), 0, true, List.of(), true, false, 0, repositories());
+        request.vm(),
+        request.snapshot(),
+        List.of(),
+        List.of(),
+        0,
+        true,
+        List.of(),
+        true,
+        false,
+        0,
+        repositories());
   }
 
   VmDeletion run() throws IOException {

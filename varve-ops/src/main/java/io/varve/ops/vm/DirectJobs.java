@@ -1,33 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import java.util.ArrayList;
 import io.varve.api.vm.CloneVm;
-import java.util.stream.Collectors;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DeleteVmSnapshot;
-import io.varve.engine.replica.Destination;
-import io.varve.ops.copy.DirectBackup;
-import io.varve.ops.copy.DirectUpkeep;
-import io.varve.ops.Enums;
-import io.varve.engine.model.ExcludedDisk;
-import java.io.IOException;
-import java.util.List;
-import io.varve.engine.text.Names;
-import org.jspecify.annotations.Nullable;
-import io.varve.ops.OperationContext;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
-import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.SnapshotRemark;
 import io.varve.api.vm.SnapshotVm;
-import java.util.stream.Stream;
 import io.varve.api.vm.TakenVmSnapshot;
-import io.varve.engine.VarveException;
 import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
-import io.varve.ops.machine.VmResults;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.text.Names;
+import io.varve.ops.Enums;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.DirectBackup;
+import io.varve.ops.copy.DirectUpkeep;
+import io.varve.ops.machine.VmResults;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The jobs of a VM whose states are its backups, until a request adopts it.
 final class DirectJobs extends MirrorJobs {
@@ -57,7 +57,8 @@ final class DirectJobs extends MirrorJobs {
           ProblemCode.VM_REFUSED,
           "VM '%s' is backed up directly, so its snapshot is a backup, which has no memory, kind or expiry of its own"
               .formatted(vm),
-          "To move its disks into a pool first, add --adopt. Or omit --memory, --kind and --expires.");
+          "To move its disks into a pool first, add --adopt. Or omit --memory, --kind and"
+              + " --expires.");
     }
     try (DirectUpkeep backups = new DirectUpkeep(context)) {
       return describe(
@@ -65,7 +66,13 @@ final class DirectJobs extends MirrorJobs {
           spec,
           backups.backUp(
               new DirectBackup.Request(
-                  vm, Names.check("snapshot", request.name()), false, remark.text(), spec, false, true)));
+                  vm,
+                  Names.check("snapshot", request.name()),
+                  false,
+                  remark.text(),
+                  spec,
+                  false,
+                  true)));
     }
   }
 

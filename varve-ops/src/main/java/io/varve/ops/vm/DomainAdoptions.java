@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.ops.relocate.AdoptionPool;
-import io.varve.engine.view.DiskPlacement;
-import io.varve.engine.view.VmDirectory;
-
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.relocate.AdoptVm;
@@ -25,8 +21,10 @@ import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.SnapshotCoverage;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmBackup;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
@@ -34,6 +32,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.relocate.AdoptionPool;
 import io.varve.ops.relocate.AdoptionSet;
 import io.varve.ops.relocate.RelocateHandlers;
 import java.io.IOException;
@@ -49,7 +48,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -60,7 +58,7 @@ import org.jspecify.annotations.Nullable;
 /// The adoption of a VM that has disks in a pool is repeated, which completes an interrupted one.
 final class DomainAdoptions {
   /// @param domain `NAME` or `URI#NAME`
-  
+
   /// @param image the first image outside the pools, if there is one
   /// @param exclude the devices that are not adopted
   /// @param outside the devices that stay outside the pools, without the stored exclusions
@@ -105,7 +103,7 @@ final class DomainAdoptions {
       }
       return plan;
     }
-        context.varve().vms().recover();
+    context.varve().vms().recover();
     for (String name : names) {
       LostPools.addThoseOf(name, context);
     }
@@ -144,7 +142,7 @@ final class DomainAdoptions {
 
   /// Returns the name that the VM will have.
   private String add(String name) throws IOException {
-        VmDirectory directory = context.internals().vmDirectory();
+    VmDirectory directory = context.internals().vmDirectory();
     LibvirtDomains domains = new LibvirtDomains(context);
     boolean listed = directory.find(name).isPresent();
     // The pools of a lost home list their VMs, whose domains are no longer registered.
@@ -176,7 +174,12 @@ final class DomainAdoptions {
   }
 
   private boolean usesPools(String address) {
-    return context.internals().mirrors().domain(address).filter(Mirrors.Domain::inPools).isPresent();
+    return context
+        .internals()
+        .mirrors()
+        .domain(address)
+        .filter(Mirrors.Domain::inPools)
+        .isPresent();
   }
 
   /// Leaves mirrored and served VMs, plain QEMU, and disks that were excluded as they are.
@@ -185,12 +188,13 @@ final class DomainAdoptions {
     vm.disks().forEach(disk -> devices.add(disk.device()));
     vm.excluded().forEach(disk -> devices.add(disk.device()));
     DiskPlacement placement = context.internals().mirrors().placement(name);
- if (!VmAddresses.isLibvirt(vm.address())
+    if (!VmAddresses.isLibvirt(vm.address())
         || vm.status() == VmStatus.UNREACHABLE
         || placement == DiskPlacement.MIRRORED) {
       return name;
     }
-    String pool = placement.isInPlace() ? null : VmResults.pools(vm).stream().findFirst().orElse(null);
+    String pool =
+        placement.isInPlace() ? null : VmResults.pools(vm).stream().findFirst().orElse(null);
     if (pool != null
         && context.internals().poolsWithoutSpace().stream()
             .noneMatch(each -> each.name().equals(pool) && AdoptionPool.canAdopt(each))) {
@@ -234,7 +238,7 @@ final class DomainAdoptions {
     VmAdoptSpec spec = new VmAdoptSpec(address, null, pool.name(), exclude, false, true);
     Path directory = pool.newDirectory();
     Relocation preview = pool.preview(spec, context);
-String vm = Objects.requireNonNull(preview.vm());
+    String vm = Objects.requireNonNull(preview.vm());
     String manager =
         own != null
             ? null
@@ -307,10 +311,12 @@ String vm = Objects.requireNonNull(preview.vm());
   private Stream<DomainAdoption> pending() {
     return steps.stream()
         .map(Step::preview)
-        .filter(each -> context.internals().poolsOfVm(each.vm()).isEmpty() || hasBackupsOnly(each.vm())); }
+        .filter(each ->
+            context.internals().poolsOfVm(each.vm()).isEmpty() || hasBackupsOnly(each.vm()));
+  }
 
   private boolean hasBackupsOnly(String vm) {
- return !context.internals().mirrors().placement(vm).hasLocalStates();
+    return !context.internals().mirrors().placement(vm).hasLocalStates();
   }
 
   /// Refuses a name that a new snapshot could not have after the adoptions.
@@ -340,13 +346,15 @@ String vm = Objects.requireNonNull(preview.vm());
   /// Refuses clones that would be refused after the adoptions.
   ///
   /// @param snapshot null if the request takes one
-  void requireClonable(CloneVm request, @Nullable String snapshot, List<String> names) throws IOException {
+  void requireClonable(CloneVm request, @Nullable String snapshot, List<String> names)
+      throws IOException {
     for (DomainAdoption original :
         pending().filter(each -> each.vm().equals(request.vm())).toList()) {
       if (snapshot != null
           && !original.report().disks().stream()
               .allMatch(disk -> disk.snapshots().contains(snapshot))
-          && !(hasBackupsOnly(original.vm()) && StateFetch.find(context, original.vm(), snapshot) != null)) {
+          && !(hasBackupsOnly(original.vm())
+              && StateFetch.find(context, original.vm(), snapshot) != null)) {
         throw new NotFoundException(
             ProblemCode.SNAPSHOT_NOT_FOUND,
             "domain '%s' has no snapshot '%s'".formatted(original.vm(), snapshot),

@@ -126,7 +126,8 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
   }
 
   /// Refuses what would otherwise stop the command at a later VM.
-  private void check(List<CloneVm> members, int highest, DomainAdoptions adoptions) throws IOException {
+  private void check(List<CloneVm> members, int highest, DomainAdoptions adoptions)
+      throws IOException {
     Varve varve = context.varve();
     Set<String> taken = new HashSet<>();
     Internals.of(varve).vmDirectory().list().forEach(vm -> taken.add(vm.name()));

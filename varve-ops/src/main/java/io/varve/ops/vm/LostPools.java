@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.ops.relocate.AdoptionPool;
-import io.varve.ops.auth.Authorization;
-import java.io.IOException;
-import io.varve.ops.machine.LibvirtDomains;
-import java.util.List;
-import io.varve.engine.text.Names;
-import io.varve.ops.OperationContext;
-import java.util.Optional;
-import java.nio.file.Path;
 import io.varve.api.Permission;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.text.Names;
 import io.varve.engine.view.VmDirectory;
+import io.varve.ops.OperationContext;
+import io.varve.ops.auth.Authorization;
+import io.varve.ops.machine.LibvirtDomains;
+import io.varve.ops.relocate.AdoptionPool;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 
 /// Adds the pools that a domain runs from, and that its home does not have, as after a
 /// reinstallation.
@@ -22,21 +22,26 @@ final class LostPools {
   /// @param name of a VM or a domain
   static void addThoseOf(String name, OperationContext context) throws IOException {
     VmDirectory directory = context.internals().vmDirectory();
-    Optional<VmDirectory.Guest> guest = Names.isValid(name) ? directory.guest(name) : Optional.empty();
+    Optional<VmDirectory.Guest> guest =
+        Names.isValid(name) ? directory.guest(name) : Optional.empty();
     if (guest.isPresent() && !context.internals().mirrors().placement(name).isInPlace()) {
       return;
     }
     List<String> addresses =
-        guest.map(each -> List.of(each.address()))
+        guest
+            .map(each -> List.of(each.address()))
             .orElseGet(() -> new LibvirtDomains(context).search(name));
     for (String address : addresses) {
-      for (Path image : AdoptionPool.images(context.internals().mirrors().sources(address), List.of())) {
+      for (Path image :
+          AdoptionPool.images(context.internals().mirrors().sources(address), List.of())) {
         Path root = context.internals().unknownPoolOf(image).orElse(null);
         if (root != null) {
           Authorization.require(context.caller(), Permission.ADMINISTER, "a new pool");
           RescanReport report = context.varve().pools().rescan(root);
           context.concerns(report.pool());
-          context.warn("added pool %s in %s, which has the disks of %s".formatted(report.pool(), root, name));
+          context.warn(
+              "added pool %s in %s, which has the disks of %s"
+                  .formatted(report.pool(), root, name));
         }
       }
     }

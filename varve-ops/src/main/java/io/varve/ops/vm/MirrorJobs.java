@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import java.io.IOException;
-import io.varve.ops.OperationContext;
-import io.varve.ops.recovery.Replacement;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
 import io.varve.api.vm.VmRevertPreview;
+import io.varve.ops.OperationContext;
+import io.varve.ops.recovery.Replacement;
+import java.io.IOException;
 
 /// The jobs of a VM whose disks stay in place, so that a revert writes to its images.
 sealed class MirrorJobs extends PoolJobs permits DirectJobs {
@@ -23,7 +23,9 @@ sealed class MirrorJobs extends PoolJobs permits DirectJobs {
 
   @Override
   public RevertedVm revert(RevertVm request) throws IOException {
-    return writesImages(request) ? new OriginalRevert(request, context).run() : super.revert(request);
+    return writesImages(request)
+        ? new OriginalRevert(request, context).run()
+        : super.revert(request);
   }
 
   private boolean writesImages(RevertVm request) {

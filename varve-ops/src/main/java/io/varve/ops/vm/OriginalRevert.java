@@ -1,38 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.engine.AlreadyExistsException;
-import io.varve.ops.auth.Authorization;
-import io.varve.api.vm.ImageAction;
-import io.varve.engine.text.Names;
-import io.varve.api.Permission;
-import io.varve.ops.recovery.Replacement;
-import java.util.stream.Stream;
-import io.varve.api.vm.TimelineState;
-import io.varve.engine.model.VmSnapshotView;
-
 import io.varve.api.ApiException;
+import io.varve.api.Permission;
 import io.varve.api.recovery.RestoreVm;
 import io.varve.api.recovery.RestoreVmBuilder;
 import io.varve.api.recovery.RestoredDisk;
 import io.varve.api.recovery.RestoredVm;
+import io.varve.api.vm.ImageAction;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
+import io.varve.api.vm.TimelineState;
 import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
+import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.text.Names;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Stopwatch;
+import io.varve.ops.auth.Authorization;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.recovery.Replacement;
 import io.varve.ops.recovery.RestoreHandlers;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A revert of a VM whose disks were left in place: a restore to its original images, from its
@@ -50,7 +49,8 @@ final class OriginalRevert {
           "`resume`, `discard` and `keepDefinition` need a VM whose disks are in a pool",
           "omit them; the present state is always kept");
     }
-    Authorization.require(context.caller(), Permission.ADMINISTER, "a write to images outside the pools");
+    Authorization.require(
+        context.caller(), Permission.ADMINISTER, "a write to images outside the pools");
     this.request = request;
     this.context = context;
     this.vm = VmHandlers.audited(context.internals().rollbacks().inspect(request.vm()), context);
@@ -61,7 +61,7 @@ final class OriginalRevert {
                 .flatMap(
                     disk -> context.varve().snapshots().list(DiskAddress.parseDisk(disk)).stream())
                 .anyMatch(each -> each.name().equals(request.snapshot()));
-        Timeline timeline = local ? null : new Timeline(context, vm, request.fetchFrom());
+    Timeline timeline = local ? null : new Timeline(context, vm, request.fetchFrom());
     this.copy = timeline == null ? null : timeline.find(request.snapshot());
     requireFree(request.keepAs(), timeline);
     if (!local && copy == null) {
@@ -80,7 +80,9 @@ final class OriginalRevert {
     if (name != null
         && Stream.concat(
                 vm.snapshots().stream().map(VmSnapshotView::name),
-                Stream.ofNullable(timeline).flatMap(it -> it.result().states().stream()).map(TimelineState::name))
+                Stream.ofNullable(timeline)
+                    .flatMap(it -> it.result().states().stream())
+                    .map(TimelineState::name))
             .anyMatch(Names.check("snapshot", name)::equals)
         && Replacement.interrupted(vm.name(), context).isEmpty()) {
       throw new AlreadyExistsException(
@@ -126,7 +128,9 @@ final class OriginalRevert {
     return new VmRevertPreview(
         vm.name(),
         plan.snapshot(),
-        effect(), true, 0,
+        effect(),
+        true,
+        0,
         null,
         0,
         plan.changes(),
@@ -144,15 +148,20 @@ final class OriginalRevert {
     Stopwatch time = Stopwatch.start();
     VmRevertEffect effect = effect();
     RestoredVm restored = restore(false);
-    boolean saved = restored.images().stream().anyMatch(each -> each.action() == ImageAction.OVERWRITE);
+    boolean saved =
+        restored.images().stream().anyMatch(each -> each.action() == ImageAction.OVERWRITE);
     return new RevertedVm(
         VmResults.of(context.varve().vms().show(vm.name()), context.varve()),
         List.of(),
         List.of(),
-        effect, false, false,
+        effect,
+        false,
+        false,
         Map.of(),
         List.of(),
-        List.of(), saved ? request.keepAs() : null, time.micros(),
+        List.of(),
+        saved ? request.keepAs() : null,
+        time.micros(),
         restored.changes(),
         restored.images());
   }

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.ops.BitmapWarnings;
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.DeleteVmSnapshot;
-import java.io.IOException;
-import java.util.List;
-import io.varve.ops.OperationContext;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
-import java.util.Set;
-import io.varve.engine.model.SnapshotRemark;
 import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
-import io.varve.ops.failover.VmMoves;
 import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.ops.BitmapWarnings;
+import io.varve.ops.OperationContext;
+import io.varve.ops.failover.VmMoves;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
 
 /// The jobs of a VM whose states are snapshots of its own disks.
 sealed class PoolJobs implements VmJobs permits MirrorJobs {

@@ -149,7 +149,7 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
     if (refusal != null) {
       throw refusal;
     }
-        String name = fetch(context, vm, copy, request.resume());
+    String name = fetch(context, vm, copy, request.resume());
     return request.toBuilder().snapshot(name).fetchFrom(null).build();
   }
 
@@ -170,16 +170,11 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
         from.isRepository()
             ? RepositoryAccess.readState(context, from.name(), copy.state().id())
             : ReplicaLinks.read(context, from, true)) {
-      name =
-          context
-              .internals()
-              .restores()
-              .histories()
-              .fetch(vm, reader, copy.state(), memory);
+      name = context.internals().restores().histories().fetch(vm, reader, copy.state(), memory);
     }
     context.warn(
         "@%s was fetched from %s; the local snapshot expires in %d days"
             .formatted(name, from, Histories.FETCHED_FOR.toDays()));
- return name;
+    return name;
   }
 }

@@ -215,7 +215,7 @@ final class Timeline {
             "VM '%s' has no snapshot '%s', and %s was not searched: %s"
                 .formatted(vm.name(), selector, source.to(), source.problem()),
             Objects.requireNonNullElse(source.cure(), ""));
-            }
+      }
     }
     return List.of();
   }

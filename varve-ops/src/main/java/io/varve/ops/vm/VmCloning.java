@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.api.vm.CloneVmBuilder;
-import io.varve.engine.ProblemCode;
-import io.varve.ops.pool.RecordsPool;
-
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.export.AttachDisk;
 import io.varve.api.job.Job;
 import io.varve.api.vm.CloneVm;
+import io.varve.api.vm.CloneVmBuilder;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
 import io.varve.api.vm.VmRequest;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmCloneOutcome;
@@ -29,6 +27,7 @@ import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.BackupPoolGuard;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.seed.Seeds;
 import io.varve.ops.seed.Sysprep;
 import java.io.IOException;
@@ -37,7 +36,6 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -48,15 +46,16 @@ final class VmCloning {
   static ClonedVms create(CloneVm request, OperationContext context) throws IOException {
     if (request.targetPool() != null) {
       Authorization.requirePool(context.caller(), request.targetPool());
- RecordsPool.requireOther(request.targetPool(), context);
+      RecordsPool.requireOther(request.targetPool(), context);
     }
     CloneSeries series = CloneSeries.of(request, context);
     VmJobs.of(request.vm(), context).requireClonable(request);
-Seeds seeds = seeds(request, series.all(), context);
+    Seeds seeds = seeds(request, series.all(), context);
     DomainAdoptions adoptions =
         DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);
     CloneVm named = request.withVm(adoptions.vms().getFirst());
-    if (request.targetPool() == null && !adoptions.isPending(named.vm())) { new BackupPoolGuard(context).checkClone(named.vm(), request.instant());
+    if (request.targetPool() == null && !adoptions.isPending(named.vm())) {
+      new BackupPoolGuard(context).checkClone(named.vm(), request.instant());
     }
     adoptions.requireClonable(named, named.snapshot(), series.added());
     return adoptions
@@ -80,8 +79,10 @@ Seeds seeds = seeds(request, series.all(), context);
         throw e;
       }
       String fetched =
-          StateFetch.fetch(context, context.internals().rollbacks().inspect(request.vm()), copy, false);
-      return create(CloneVmBuilder.builder(request).snapshot(fetched).build(), names, seeds, context);
+          StateFetch.fetch(
+              context, context.internals().rollbacks().inspect(request.vm()), copy, false);
+      return create(
+          CloneVmBuilder.builder(request).snapshot(fetched).build(), names, seeds, context);
     }
   }
 

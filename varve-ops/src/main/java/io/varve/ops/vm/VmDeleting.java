@@ -98,7 +98,8 @@ record VmDeleting(
         protection(previews.keySet()),
         isMirrored() ? Boolean.TRUE : null,
         plan != null && plan.undefines(),
-        recoverable.toSeconds(), List.of());
+        recoverable.toSeconds(),
+        List.of());
   }
 
   VmDeletion run() {
@@ -143,7 +144,8 @@ record VmDeleting(
         plan != null && plan.undefines(),
         plan == null || plan.recoverableFor().isZero()
             ? null
-            : context.internals().vmTrash().find(vm).map(VmTrash.Deleted::until).orElse(null), List.of());
+            : context.internals().vmTrash().find(vm).map(VmTrash.Deleted::until).orElse(null),
+        List.of());
   }
 
   private void warnIfFinal(VmTrash.@Nullable Plan plan) {

@@ -21,7 +21,6 @@ import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
-import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
 import io.varve.backup.ChunkCache;
 import io.varve.engine.Varve;
@@ -31,7 +30,6 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmDiskView;
-import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotSpec.Quiescing;
 import io.varve.engine.model.VmView;
@@ -41,7 +39,6 @@ import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmTrash;
 import io.varve.engine.vm.VmRollbacks;
-import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
 import io.varve.ops.Handlers;
@@ -131,8 +128,7 @@ public final class VmHandlers {
     handlers.add(VmOperations.DELETE, (q, context) -> delete(q, context, listener));
     handlers.add(VmOperations.PREVIEW_DELETE, (q, context) -> VmDeleting.of(q, context).preview());
     handlers.add(
-        VmOperations.DELETE_SNAPSHOT,
-        (q, context) -> VmJobs.of(q.vm(), context).delete(q));
+        VmOperations.DELETE_SNAPSHOT, (q, context) -> VmJobs.of(q.vm(), context).delete(q));
     handlers.add(
         VmOperations.PREVIEW_DELETE_SNAPSHOT,
         (q, context) -> VmJobs.of(q.vm(), context).previewDelete(q));

@@ -3,19 +3,19 @@ package io.varve.ops.vm;
 
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.DeleteVmSnapshot;
-import io.varve.engine.view.DiskPlacement;
-import java.io.IOException;
-import io.varve.engine.text.Names;
-import io.varve.ops.OperationContext;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
-import io.varve.engine.model.SnapshotRemark;
 import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
 import io.varve.api.vm.VmRevertPreview;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.text.Names;
+import io.varve.engine.view.DiskPlacement;
+import io.varve.ops.OperationContext;
+import java.io.IOException;
 
 /// The jobs of a VM that depend on where its disks are.
 sealed interface VmJobs permits PoolJobs {

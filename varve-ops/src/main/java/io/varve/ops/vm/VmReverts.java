@@ -58,7 +58,8 @@ final class VmReverts {
     }
     if (request.allowDamage()
         || !Objects.requireNonNullElse(request.exclude(), List.of()).isEmpty()) {
-      throw ApiException.usage("`exclude` and `allowDamage` apply only to disks that stay in place", "omit them");
+      throw ApiException.usage(
+          "`exclude` and `allowDamage` apply only to disks that stay in place", "omit them");
     }
     this.keepUntil = Undos.keepUntil(context, request.keepAs(), request.discard());
     this.request = request;

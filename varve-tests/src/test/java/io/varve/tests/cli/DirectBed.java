@@ -51,6 +51,17 @@ final class DirectBed implements AutoCloseable {
             .formatted(name, host.folder.resolve(name), host.secret(Restic.PASSWORD)));
   }
 
+  /// Leaves the host as a new one is.
+  void removePools() {
+    vms.ok("pool remove p --yes");
+    vms.ok("pool remove other --yes");
+  }
+
+  /// Sets up the README's backups.
+  String protectAll() {
+    return vms.ok("vm protect --all --direct --keep 7d --at 02:00 --quiesce --to repo::usb --libvirt " + vms.daemon.uri());
+  }
+
   /// Starts a domain whose one raw disk is filled with random data.
   Path startWithData(String vm, String file, int mebibytes) throws IOException {
     Path image = vms.image(file, "-f raw %s 0");

@@ -70,7 +70,7 @@ final class JobAttempts {
               ran -> ran.out().equals(JobBed.GREETING));
       case CLONE ->
           attempt(
-              "vm clone %s@first %s-clone%s".formatted(vm, vm, hasLayers() ? "" : " --full"),
+              "vm clone %s@first %s-clone --adopt%s".formatted(vm, vm, hasLayers() ? "" : " --full"),
               _ -> isCopy(vm + "-clone"));
       case DELETE -> delete();
       case REVERT -> back("vm revert %s@first --yes".formatted(vm));
@@ -187,7 +187,7 @@ final class JobAttempts {
       steps.add(step);
       if (step.startsWith("--")) {
         line += " " + step;
-      } else if (isSameJob(step, line) || cure.startsWith(": Use its backup")) {
+      } else if (isSameJob(step, line) ) {
         line = step + (line.contains(" --yes") && !step.contains(" --yes") ? " --yes" : "");
       } else if (type(step, transcript).code() != 0) {
         return new Outcome(Result.DEAD_END, transcript.toString());
@@ -201,7 +201,7 @@ final class JobAttempts {
   private boolean namesOtherSetUp(String cure) {
     return switch (scenario.setUp()) {
       case ADOPTED, IN_PLACE, SERVED -> false;
-      case DIRECT -> cure.contains("vm adopt") && !cure.contains("--to-original");
+      case DIRECT -> cure.contains("vm adopt");
       case EXTERNAL -> cure.contains("virtual storage") || cure.contains("--leave-disks");
       case TWO_HOSTS -> cure.contains("witness");
     };

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
+import java.util.Comparator;
+
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -44,7 +46,7 @@ record JobScenario(SetUp setUp, State state, Destination destination, List<Job> 
     SHOW("`vm show`"),
     WHERE("`where`"),
     FILES("`snapshot files`"),
-    CLONE("`vm clone`"),
+    CLONE("`vm clone --adopt`"),
     DELETE("`vm delete VM@NAME`"),
     REVERT("`vm revert`"),
     RESTORE_BESIDE("`vm restore --as`"),
@@ -84,7 +86,8 @@ record JobScenario(SetUp setUp, State state, Destination destination, List<Job> 
                   complete
                       || job.compareTo(Job.SNAPSHOT) <= 0
                       || job.ordinal() % states == state.ordinal())
-              .toList();
+ // A clone adopts the VM.
+ .sorted(Comparator.comparing(job -> job == Job.CLONE)).toList();
       all.add(
           new JobScenario(
               SetUp.DIRECT,

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
+import java.util.EnumSet;
+import org.junit.jupiter.api.Test;
+
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
 import io.varve.testkit.Effort;
@@ -85,9 +89,7 @@ class JobTableIT {
       }
     }
 
-    List<String> manual =
-        Files.readAllLines(Path.of(System.getProperty("varve.root"), "docs/guide/README.md"));
-    assertSoftly(softly ->
+    List<String> manual = manual(); assertSoftly(softly ->
         outcomes.forEach((job, outcome) ->
             softly
                 .assertThat(outcome.result())
@@ -95,16 +97,31 @@ class JobTableIT {
                 .isEqualTo(expected(manual, scenario, job))));
   }
 
-  private static Result expected(List<String> manual, JobScenario scenario, Job job) {
-    String cell =
-        cells(manual, job.title).get(cells(manual, "Job").indexOf(scenario.setUp().title));
+  @Test
+ void directBackupsAndAdoptedDisksHaveTheSameCommands() throws IOException {
+ List<String> manual = manual();
+ List<String> titles = cells(manual, "Job");
+ for (Job job : EnumSet.complementOf(EnumSet.of(Job.WHERE))) {
+ List<String> row = cells(manual, job.title);
+ assertThat(row.get(titles.indexOf("Direct backups"))).as(job.title).isEqualTo(row.get(titles.indexOf("Adopted")));
+ }
+ }
+
+ private static List<String> manual() throws IOException {
+ return Files.readAllLines(Path.of(System.getProperty("varve.root"), "docs/guide/README.md"));
+ }
+
+ private static Result expected(List<String> manual, JobScenario scenario, Job job) {
+    if (job == Job.WHERE) {
+ return scenario.setUp() == JobScenario.SetUp.DIRECT ? Result.UNSUPPORTED : Result.WORKS;
+ }
+ String cell = cells(manual, job.title).get(cells(manual, "Job").indexOf(scenario.setUp().title));
     State state = scenario.state();
     return switch (cell) {
       case "yes" -> Result.WORKS;
-      case "`--to-original`, if not running", "`vm restore --as`", "`backup delete`" ->
-          Result.AFTER_ADVICE;
+      
       case "no" -> Result.UNSUPPORTED;
-      case "if off", "off, or `--restart`" ->
+      case "off, or `--restart`" ->
           state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;
       case "if not running", "if running, needs `--memory`", "`--full`, if not running" ->
           state == State.RUNNING ? Result.AFTER_ADVICE : Result.WORKS;

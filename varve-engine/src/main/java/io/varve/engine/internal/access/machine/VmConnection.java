@@ -43,37 +43,98 @@ record VmConnection(
   private static final String NO_ID = "-";
 
   static VmConnection named(String name) {
-    return new VmConnection(name, null, null, null, List.of(), null, null, null, List.of(), false, null);
+    return new VmConnection(
+        name, null, null, null, List.of(), null, null, null, List.of(), false, null);
   }
 
   VmConnection withAddress(@Nullable String changed, @Nullable String newIdentity) {
     return new VmConnection(
-        name, changed, id, newIdentity, pools, disks, schedule, mirrors, detached, follows, directBitmaps);
+        name,
+        changed,
+        id,
+        newIdentity,
+        pools,
+        disks,
+        schedule,
+        mirrors,
+        detached,
+        follows,
+        directBitmaps);
   }
 
   VmConnection withRows(UUID rows, List<VmRow.Pool> in) {
     return new VmConnection(
-        name, address, rows, identity, in, disks, schedule, mirrors, detached, follows, directBitmaps);
+        name,
+        address,
+        rows,
+        identity,
+        in,
+        disks,
+        schedule,
+        mirrors,
+        detached,
+        follows,
+        directBitmaps);
   }
 
   VmConnection withDisks(@Nullable List<RecordedDisk> changed) {
     return new VmConnection(
-        name, address, id, identity, pools, changed, schedule, mirrors, detached, follows, directBitmaps);
+        name,
+        address,
+        id,
+        identity,
+        pools,
+        changed,
+        schedule,
+        mirrors,
+        detached,
+        follows,
+        directBitmaps);
   }
 
   VmConnection withSchedule(@Nullable String changed) {
     return new VmConnection(
-        name, address, id, identity, pools, disks, changed, mirrors, detached, follows, directBitmaps);
+        name,
+        address,
+        id,
+        identity,
+        pools,
+        disks,
+        changed,
+        mirrors,
+        detached,
+        follows,
+        directBitmaps);
   }
 
   VmConnection withMirrors(Mirrors.@Nullable Settings changed) {
     return new VmConnection(
-        name, address, id, identity, pools, disks, schedule, changed, detached, follows, directBitmaps);
+        name,
+        address,
+        id,
+        identity,
+        pools,
+        disks,
+        schedule,
+        changed,
+        detached,
+        follows,
+        directBitmaps);
   }
 
   VmConnection withDetached(List<UUID> changed) {
     return new VmConnection(
-        name, address, id, identity, pools, disks, schedule, mirrors, changed, follows, directBitmaps);
+        name,
+        address,
+        id,
+        identity,
+        pools,
+        disks,
+        schedule,
+        mirrors,
+        changed,
+        follows,
+        directBitmaps);
   }
 
   VmConnection withDirectBitmaps(@Nullable Boolean changed) {
@@ -83,7 +144,17 @@ record VmConnection(
 
   VmConnection following() {
     return new VmConnection(
-        name, address, id, identity, pools, disks, schedule, mirrors, detached, true, directBitmaps);
+        name,
+        address,
+        id,
+        identity,
+        pools,
+        disks,
+        schedule,
+        mirrors,
+        detached,
+        true,
+        directBitmaps);
   }
 
   String encode() {
@@ -93,7 +164,8 @@ record VmConnection(
             .with("removed", address == null ? true : null)
             .with("id", id)
             .with("uuid", identity)
-            .with("follows", follows ? true : null).with("direct-bitmaps", directBitmaps)
+            .with("follows", follows ? true : null)
+            .with("direct-bitmaps", directBitmaps)
             .withList("pools", pools.stream().map(pool -> pool.id() + ":" + pool.name()).toList())
             .with("schedule", schedule);
     if (disks != null) {
@@ -150,7 +222,8 @@ record VmConnection(
                 args.flag("mirror-plain"),
                 args.flag("mirror-direct")),
         list(args, "detached").stream().map(UUID::fromString).toList(),
-        args.flag("follows"), args.textOrNull("direct-bitmaps") == null ? null : args.flag("direct-bitmaps"));
+        args.flag("follows"),
+        args.textOrNull("direct-bitmaps") == null ? null : args.flag("direct-bitmaps"));
   }
 
   /// A source may contain the separator of a list.

@@ -240,7 +240,6 @@ public final class VmPublisher {
     connections.write(connections.find(name).orElseThrow().withMirrors(null));
   }
 
-
   /// Changes a VM between direct backups and disks in pools, in one atomic write of its connection.
   ///
   /// @param direct null if the disks are its own

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.core;
 
-import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.store.lifecycle.FollowerRow;
 import io.varve.engine.internal.store.lifecycle.GenerationRow;
-import java.time.Instant;
-import java.util.List;
-import java.util.Optional;
 import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-import java.util.function.Predicate;
 import io.varve.engine.internal.store.lifecycle.ReplicaLossRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
+import io.varve.engine.internal.store.pool.Context;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /// Gives a disk what a pool records about the backups of its predecessor.
@@ -28,8 +28,8 @@ record BackupSuccession(Context context, DiskRow from, DiskRow to) {
     context
         .read(tx -> ScheduleRunRow.last(tx, from))
         .ifPresent(time ->
-            context.write(
-                tx -> ScheduleRunRow.ROWS.in(tx, to.pool()).put(new ScheduleRunRow(to.id(), time))));
+            context.write(tx ->
+                ScheduleRunRow.ROWS.in(tx, to.pool()).put(new ScheduleRunRow(to.id(), time))));
     for (ReplicationRow row : context.read(tx -> ReplicationRow.ofPool(tx, from.pool()))) {
       if (row.disk().equals(from.id()) && continued.test(row.destination())) {
         copy(row);
@@ -52,7 +52,9 @@ record BackupSuccession(Context context, DiskRow from, DiskRow to) {
             row.firstFailure());
     Optional<ReplicaLossRow> loss =
         context.read(tx ->
-            ReplicaLossRow.ROWS.in(tx, from.pool()).get(ReplicationRow.key(from.id(), destination)));
+            ReplicaLossRow.ROWS
+                .in(tx, from.pool())
+                .get(ReplicationRow.key(from.id(), destination)));
     context.write(tx -> {
       ReplicationRow.ROWS.in(tx, to.pool()).put(copy);
       loss.ifPresent(it ->

@@ -1,27 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.core;
 
-import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.store.lifecycle.GenerationRow;
-import io.varve.engine.view.Mirrors;
-import java.nio.file.Path;
-import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-import io.varve.engine.view.StoredExclusions;
-
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Schedules;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.RemovedVms;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
+import io.varve.engine.internal.store.lifecycle.GenerationRow;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.StoredExclusions;
 import io.varve.engine.view.VmDirectory;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

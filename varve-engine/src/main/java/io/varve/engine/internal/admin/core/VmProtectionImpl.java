@@ -65,7 +65,7 @@ public final class VmProtectionImpl implements VmProtection {
     disks.forEach(disk -> replicas(disk).forEach(row -> destinations.add(row.destination())));
     for (String to : destinations) {
       parts.add(
- (Destination.repositoryIn(to).isPresent() ? BACKUPS : REPLICATION)
+          (Destination.repositoryIn(to).isPresent() ? BACKUPS : REPLICATION)
               + (HiddenPools.hides(context, to) ? HiddenPools.PLACEHOLDER : to));
     }
     if (!bootTests.subjectsOf(vm).isEmpty()) {

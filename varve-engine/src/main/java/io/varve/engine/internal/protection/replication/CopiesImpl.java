@@ -14,7 +14,6 @@ import io.varve.engine.internal.protection.replication.source.ReplicationState;
 import io.varve.engine.internal.protection.replication.source.SourceHistory;
 import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.internal.store.lifecycle.FollowerRow;
-import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.HiddenPools;
@@ -273,8 +272,7 @@ public final class CopiesImpl implements Replicas {
             && base.equals(history.current())
             && !history.isAhead()
             && !row.position().pending();
-    ReplicationRow.Direct direct =
-        base == null ? row.position().direct() : null;
+    ReplicationRow.Direct direct = base == null ? row.position().direct() : null;
     if (direct != null) {
       current = replication.isCurrent(found, direct.taken());
       missing.clear();

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication;
 
-import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
@@ -16,6 +14,7 @@ import io.varve.engine.internal.protection.replication.source.SourceHistory;
 import io.varve.engine.internal.protection.replication.source.SourceSnapshots;
 import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.internal.store.lifecycle.GenerationRow;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
 import io.varve.engine.internal.store.lifecycle.TransferPin;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -214,7 +213,8 @@ record GroupBackup(
               snapshot,
               listed.snapshots(),
               disk.disk().family(),
-              !dependencies.context().read(tx -> Beneath.of(tx, disk.disk())).isEmpty(), PredecessorRow.of(dependencies.context(), disk.disk())));
+              !dependencies.context().read(tx -> Beneath.of(tx, disk.disk())).isEmpty(),
+              PredecessorRow.of(dependencies.context(), disk.disk())));
     }
     List<BackupTarget.Disk> disks = List.copyOf(bySnapshot.values());
     VmView vm = group.vm();

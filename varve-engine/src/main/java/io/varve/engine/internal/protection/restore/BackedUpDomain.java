@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
-import java.io.IOException;
-import java.util.Optional;
 import io.varve.engine.internal.access.machine.RegisteredVm;
+import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaState;
-import java.util.UUID;
-import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.vm.VmImages;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.UUID;
 
 /// Finds a registered VM in the source of a restore over it.
 final class BackedUpDomain {

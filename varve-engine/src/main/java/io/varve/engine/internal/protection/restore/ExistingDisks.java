@@ -134,7 +134,7 @@ final class ExistingDisks implements RestoreTarget {
   @Override
   public void check(Steps steps) throws IOException {
     if (!hasFormerState(steps)) {
-            return;
+      return;
     }
     if (!spec.willStop()) {
       owner.requireOff();

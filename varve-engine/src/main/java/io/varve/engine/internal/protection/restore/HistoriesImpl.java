@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
-import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -19,6 +17,7 @@ import io.varve.engine.internal.protection.replication.ReplicationDependencies;
 import io.varve.engine.internal.protection.replication.TreeFetch;
 import io.varve.engine.internal.protection.replication.source.ReplicationState;
 import io.varve.engine.internal.protection.schedule.EngineServices;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
@@ -236,7 +235,9 @@ record HistoriesImpl(Context context, ReplicationDependencies replication, Engin
       ReplicaDisk replica = member.replica;
       ResolvedDisk disk =
           Stream.concat(
-                  disks.stream().filter(each -> PredecessorRow.continues(context, each.disk(), replica.source())),
+                  disks.stream()
+                      .filter(
+                          each -> PredecessorRow.continues(context, each.disk(), replica.source())),
                   disks.stream().filter(each -> each.disk().name().equals(replica.name())))
               .findFirst()
               .orElse(null);

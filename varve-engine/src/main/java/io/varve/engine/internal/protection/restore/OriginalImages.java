@@ -279,7 +279,7 @@ abstract sealed class OriginalImages implements RestoreTarget
   }
 
   private List<Action> inspect() throws IOException {
-        if (!onlyMirrors && !spec.willStop()) {
+    if (!onlyMirrors && !spec.willStop()) {
       vm.requireOff();
     }
     return layout.inspect(begun(), attempt.earlier() != null);

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
-import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -14,6 +12,7 @@ import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -87,7 +86,10 @@ final class OriginalVm {
             exists ? images.present() : List.of(),
             definition == null ? List.of() : images.stored(definition, isTrusted()),
             isTrusted(),
-            spec.trusted(), spec.keep(), spec.willStop(), otherSources());
+            spec.trusted(),
+            spec.keep(),
+            spec.willStop(),
+            otherSources());
   }
 
   private @Nullable RegisteredVm registered() throws IOException {
@@ -196,7 +198,9 @@ final class OriginalVm {
   private DiskAddress mirrorOf(ReplicaDisk replica) {
     ResolvedDisk found =
         Stream.concat(
-                mirrors.stream().filter(each -> PredecessorRow.continues(context, each.disk(), replica.source())),
+                mirrors.stream()
+                    .filter(
+                        each -> PredecessorRow.continues(context, each.disk(), replica.source())),
                 mirrors.stream().filter(each -> each.disk().name().equals(replica.name())))
             .findFirst()
             .orElse(null);

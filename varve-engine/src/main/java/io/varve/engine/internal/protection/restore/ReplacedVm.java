@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
-import org.jspecify.annotations.Nullable;
-import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -20,6 +17,7 @@ import io.varve.engine.internal.access.machine.VmFirmware;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.protection.restore.live.RestoreOverlays;
 import io.varve.engine.internal.protection.schedule.EngineServices;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -60,6 +58,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The registered VM that a restore replaces. Its definition, if it has one, only gets other files.
 final class ReplacedVm implements DiskOwner {
@@ -252,8 +251,9 @@ final class ReplacedVm implements DiskOwner {
   }
 
   private boolean continues(RecordedDisk disk, @Nullable UUID source) {
-    return source != null && (source.equals(disk.id())
-        || row(disk).filter(row -> PredecessorRow.continues(context, row, source)).isPresent());
+    return source != null
+        && (source.equals(disk.id())
+            || row(disk).filter(row -> PredecessorRow.continues(context, row, source)).isPresent());
   }
 
   private String deviceOf(RunningVm vm, DiskAddress own, Restores.Disk disk, int index)

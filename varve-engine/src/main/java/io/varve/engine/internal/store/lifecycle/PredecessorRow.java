@@ -2,13 +2,13 @@
 package io.varve.engine.internal.store.lifecycle;
 
 import io.varve.engine.catalog.CatalogTx;
-import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.catalog.DiskRow;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
+import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.row.RowType;
-import java.util.stream.Stream;
+import java.util.List;
 import java.util.UUID;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The disks whose backups a disk continues: the record of an image before its adoption, the disk
 /// before its release, or those of a lost home.

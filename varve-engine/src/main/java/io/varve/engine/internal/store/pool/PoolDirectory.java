@@ -110,7 +110,9 @@ public record PoolDirectory(PoolRow row) {
       return Optional.empty();
     }
     UUID id = PoolFile.read(root).id();
-    return known.stream().anyMatch(pool -> pool.id().equals(id)) ? Optional.empty() : Optional.of(root);
+    return known.stream().anyMatch(pool -> pool.id().equals(id))
+        ? Optional.empty()
+        : Optional.of(root);
   }
 
   /// Layers may refer only to each other, and images on external storage to nothing.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.core;
 
-import io.varve.engine.internal.store.lifecycle.MirrorRow;
-
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -12,6 +10,7 @@ import io.varve.engine.history.Descent;
 import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.disk.space.SnapshotViews;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;

@@ -1,39 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
-import java.util.ArrayList;
-import java.util.stream.Collectors;
-import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.model.ExcludedDisk;
-import io.varve.engine.internal.access.drift.FormerFiles;
-import java.io.IOException;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
-import io.varve.engine.view.Mirrors;
-import io.varve.engine.text.Names;
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
-import io.varve.engine.internal.store.tree.OwnFiles;
-import java.nio.file.Path;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.internal.access.drift.FormerFiles;
 import io.varve.engine.internal.access.machine.RegisteredVm;
-import io.varve.engine.internal.store.tree.ResolvedDisk;
-import io.varve.engine.internal.store.tree.Resolver;
-import io.varve.engine.internal.store.lifecycle.RestoreRow;
-import java.util.Set;
-import io.varve.image.words.ShellWord;
-import io.varve.engine.view.StoredExclusions;
-import java.util.stream.Stream;
-import java.util.UUID;
-import io.varve.engine.vm.VmBackup;
 import io.varve.engine.internal.access.machine.VmCatalog;
-import io.varve.engine.vm.VmDisk;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.lifecycle.RestoreRow;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.tree.OwnFiles;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.text.Names;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.StoredExclusions;
+import io.varve.engine.vm.VmBackup;
+import io.varve.engine.vm.VmDisk;
+import io.varve.image.words.ShellWord;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Exchanges the records of a VM's direct backups for disks in a pool, and back. The VM keeps its
 /// id, and with that its schedule, its destinations and its backups.
@@ -54,7 +54,8 @@ public record DirectRecords(MirrorDisks mirrors, VmProtection protection) {
   }
 
   private List<ResolvedDisk> all(RegisteredVm vm) throws IOException {
-    return Stream.concat(mirrors.of(vm.name()).values().stream(), mirrors.former(vm.name()).stream())
+    return Stream.concat(
+            mirrors.of(vm.name()).values().stream(), mirrors.former(vm.name()).stream())
         .toList();
   }
 
@@ -151,7 +152,8 @@ public record DirectRecords(MirrorDisks mirrors, VmProtection protection) {
   /// The disk may have got another device since the last backup.
   private @Nullable ResolvedDisk recordOf(
       String device, ResolvedDisk disk, Map<String, ResolvedDisk> records) {
-    List<String> files = FormerFiles.of(context(), disk.disk()).stream().map(Path::toString).toList();
+    List<String> files =
+        FormerFiles.of(context(), disk.disk()).stream().map(Path::toString).toList();
     return records.values().stream()
         .filter(each -> !files.isEmpty() && files.getFirst().equals(mirrors.row(each).source()))
         .findFirst()
@@ -192,7 +194,9 @@ public record DirectRecords(MirrorDisks mirrors, VmProtection protection) {
       ResolvedDisk disk = former.get(each.device());
       if (disk != null) {
         protection.passOn(
-            session.name(), disk, new Resolver(context()).disk(DiskAddress.parseDisk(each.mirror())));
+            session.name(),
+            disk,
+            new Resolver(context()).disk(DiskAddress.parseDisk(each.mirror())));
       }
     }
     return planned.stream().map(Mirrors.Disk::mirror).toList();

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
-import java.util.HashMap;
-import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.machine.OptionalFreeze;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmFirmware;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.lifecycle.GenerationRow;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -33,6 +30,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -40,7 +38,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a VM for direct backups, under the lock of its mirrors.

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
-import io.varve.engine.internal.store.lifecycle.PredecessorRow;
-
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.store.lifecycle.GenerationRow;
+import io.varve.engine.internal.store.lifecycle.PredecessorRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
@@ -72,7 +71,9 @@ record LiveStates(
               GenerationRow.number(context, disk),
               snapshot,
               List.of(),
-              disk.family(), false, PredecessorRow.of(context, disk)));
+              disk.family(),
+              false,
+              PredecessorRow.of(context, disk)));
       parts.add(new ReplicaState.Member(disk.name(), id, each.device));
       images.put(disk.name(), each.image);
     }

@@ -64,7 +64,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
                   vm.isDirect() ? session.vm().backup().estimateData(disk.device()) : 0,
                   false));
           notes.add("%s stays in place; the VM continues on its mirror".formatted(disk.source()));
-}
+        }
         mirrors.of(vm.name()).values().stream()
             .map(ResolvedDisk::address)
             .filter(mirror -> disks.stream().noneMatch(disk -> disk.to().equals(mirror)))
@@ -152,9 +152,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
 
   private RefusedException refusal(String why, String cure) {
     return new RefusedException(
-        ProblemCode.VM_REFUSED,
-        "VM '%s' has mirrors, and %s".formatted(vm.name(), why),
-        cure);
+        ProblemCode.VM_REFUSED, "VM '%s' has mirrors, and %s".formatted(vm.name(), why), cure);
   }
 
   private String snapshotName() throws IOException {

@@ -225,7 +225,8 @@ public record MirrorDisks(
   }
 
   /// The first half of [#create], which leaves the VM's record as it is.
-  void createMissing(VmSession session, List<Mirrors.Disk> planned, boolean direct) throws IOException {
+  void createMissing(VmSession session, List<Mirrors.Disk> planned, boolean direct)
+      throws IOException {
     String domain = Objects.requireNonNull(session.vm().identity()).id();
     Resolver resolver = new Resolver(context);
     // First, because the present mirrors link the others to a domain's former UUID.
@@ -248,7 +249,7 @@ public record MirrorDisks(
       if (!stored.equals(Optional.of(wanted))) {
         context.write(tx -> MirrorRow.ROWS.in(tx, disk.pool()).put(wanted));
       }
-        }
+    }
   }
 
   /// The caller makes it a mirror.

@@ -117,7 +117,8 @@ public record MirrorRelease(
           ProblemCode.VM_REFUSED,
           "VM '%s' is backed up directly, and has no disks in a pool, so Varve cannot %s"
               .formatted(vm.name(), action),
-          "Restore it from a backup: varve vm restore repo::NAME/%s --replace".formatted(vm.name()));
+          "Restore it from a backup: varve vm restore repo::NAME/%s --replace"
+              .formatted(vm.name()));
     }
     if (vm.isMirrored() && hasDomain(connector, vm)) {
       vm.requireOwned(

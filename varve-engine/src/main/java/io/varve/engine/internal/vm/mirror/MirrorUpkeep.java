@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
-import io.varve.engine.internal.access.guard.StartRecords;
-
 import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.access.guard.StartRecords;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
@@ -22,7 +21,8 @@ import java.util.UUID;
 /// What upkeep does for a VM with mirrors between its pulls.
 public record MirrorUpkeep(MirrorDisks mirrors, VmProtection protection) {
   /// Removes the job and the data that a killed pull has left, and the bitmaps of a VM that has
-  /// stopped. Completes the adoption of a VM with direct backups. Does nothing during a pull, or if the domain is gone.
+  /// stopped. Completes the adoption of a VM with direct backups. Does nothing during a pull, or if
+  /// the domain is gone.
   public void tidy(String name) throws IOException {
     RegisteredVm vm = mirrors.connector().catalog().require(name);
     Mirrors.Settings settings = vm.mirrors();

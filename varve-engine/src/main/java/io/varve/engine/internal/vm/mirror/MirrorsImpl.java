@@ -14,7 +14,6 @@ import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
-import io.varve.engine.internal.store.lifecycle.GenerationRow;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.ReplicaRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
@@ -140,7 +139,6 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
                 vm.stored() != null,
                 vm.backup().firstDisk().isPresent(),
                 mirrors.selection().usesPools(vm),
-                
                 manager,
                 known
                     .filter(RegisteredVm::isMirrored)

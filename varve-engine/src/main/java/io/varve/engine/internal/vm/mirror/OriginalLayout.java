@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
-import java.util.Optional;
-import java.util.Set;
-
 import io.varve.engine.CancelledException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -26,6 +23,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -62,7 +61,9 @@ public final class OriginalLayout {
       List<Image> stored,
       boolean trusted,
       boolean vouched,
-      List<Path> keep, boolean running, Set<String> others) {}
+      List<Path> keep,
+      boolean running,
+      Set<String> others) {}
 
   /// One disk of the snapshot.
   ///
@@ -94,7 +95,7 @@ public final class OriginalLayout {
   public OriginalLayout(Context context, Vm vm, List<Disk> disks) throws IOException {
     this.context = context;
     this.vm = vm;
-        for (Disk disk : disks) {
+    for (Disk disk : disks) {
       Optional.ofNullable(attached(disk, stored(disk))).ifPresent(claimed::add);
     }
     for (Disk disk : disks) {
@@ -123,7 +124,8 @@ public final class OriginalLayout {
           true);
     }
     Image stored = stored(disk);
-    Image attached = Optional.ofNullable(attached(disk, stored)).or(() -> moved(disk, stored)).orElse(null);
+    Image attached =
+        Optional.ofNullable(attached(disk, stored)).or(() -> moved(disk, stored)).orElse(null);
     Image image = attached == null ? stored : withOwner(attached, stored);
     Path path = image == null ? null : image.file();
     String obstacle = image == null ? "has no known image" : image.obstacle();
@@ -159,7 +161,8 @@ public final class OriginalLayout {
         vm.present.stream()
             .filter(each -> each.writable() && each.file() != null && !claimed.contains(each))
             .filter(each -> !vm.others.contains(String.valueOf(each.file())))
-            .filter(each -> vm.stored.stream().noneMatch(it -> Objects.equals(it.file(), each.file())))
+            .filter(
+                each -> vm.stored.stream().noneMatch(it -> Objects.equals(it.file(), each.file())))
             .toList();
     return Stream.concat(
             free.stream().filter(each -> String.valueOf(each.file()).equals(mirror.source())),
@@ -285,9 +288,10 @@ public final class OriginalLayout {
       throw refusal(
           entry,
           "belongs to a pool or to Varve's home",
-          "That snapshot is of a VM whose disks were in a pool. Restore a copy with --pool and --as.");
+          "That snapshot is of a VM whose disks were in a pool. Restore a copy with --pool and"
+              + " --as.");
     }
-        if (vm.running && entry.attached && Files.exists(entry.file)) {
+    if (vm.running && entry.attached && Files.exists(entry.file)) {
       if (entry.image.writable()) {
         requireExclusive(entry, paths);
       }

@@ -38,12 +38,16 @@ public record OriginalSpace(Path folder, long bytes) {
   /// @param actions in the order of the entries; null for an image that is refused
   /// @param running the images that the domain has cannot be opened, and are left out
   static Map<Long, OriginalSpace> of(
-      Context context, List<Entry> entries, List<@Nullable Action> actions, boolean running) throws IOException {
+      Context context, List<Entry> entries, List<@Nullable Action> actions, boolean running)
+      throws IOException {
     Map<Long, OriginalSpace> needs = new LinkedHashMap<>();
     for (int i = 0; i < entries.size(); i++) {
       Entry entry = entries.get(i);
       Action action = actions.get(i);
-      if (action != null && action != Action.KEEP && !entry.original().isDevice() && !(running && entry.attached())) {
+      if (action != null
+          && action != Action.KEEP
+          && !entry.original().isDevice()
+          && !(running && entry.attached())) {
         Path folder = nearestExisting(entry.file().resolveSibling(""));
         needs.merge(
             FileStat.of(folder).device(),

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import java.util.Objects;
-
 import io.varve.engine.internal.access.drift.FormerFiles;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
@@ -42,6 +40,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -185,7 +184,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     if (id == null) {
       return null;
     }
-        if (id.equals(item.plan().base())) {
+    if (id.equals(item.plan().base())) {
       return Objects.requireNonNull(item.base()).image().view(null);
     }
     VmDiskPlan.Frozen layer = item.plan().layer(id);
@@ -200,7 +199,9 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
   /// True if the active layer's parent has the content of the top file's backing file.
   private static boolean isShallow(VmScan.Item item) {
     UUID parent = item.plan().parent();
-    return parent != null && (parent.equals(item.plan().base()) || !item.plan().layer(parent).file().equals(item.tree().top().file()));
+    return parent != null
+        && (parent.equals(item.plan().base())
+            || !item.plan().layer(parent).file().equals(item.tree().top().file()));
   }
 
   private static void createActive(PoolDirectory poolDir, VmScan.Item item, boolean running)

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.image.ImageInUseException;
-
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.disk.core.CopySource;
@@ -17,6 +15,7 @@ import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDisk;
+import io.varve.image.ImageInUseException;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2Create;
@@ -33,8 +32,8 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 
-/// Switches the devices of a VM from their pool disks to standalone qcow2 files. A disk that is copied
-/// does not change.
+/// Switches the devices of a VM from their pool disks to standalone qcow2 files. A disk that is
+/// copied does not change.
 ///
 /// A file is filled under a temporary name, and keeps that as a second name until the VM uses it.
 /// Recovery therefore deletes only a file that this operation created.
@@ -42,7 +41,8 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
   /// @param from the disk's active layer
   /// @param temporary beside `file`
   /// @param moved `file` is another name of `from`, which then leaves the pool
-  record Released(UUID disk, String vm, String device, Path from, Path file, Path temporary, boolean moved) {
+  record Released(
+      UUID disk, String vm, String device, Path from, Path file, Path temporary, boolean moved) {
     private Handover handover(Context context, PoolDirectory poolDir, UUID family) {
       return new Handover(context, poolDir, family, new Handover.Device(vm, device, from, file));
     }
@@ -54,7 +54,12 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
   /// @param running the VM has it open
   /// @param moved the disk is a single file, which the VM gets instead of a copy
   public record Item(
-      ResolvedDisk found, VmDisk device, Chain content, Path file, boolean running, boolean moved) {}
+      ResolvedDisk found,
+      VmDisk device,
+      Chain content,
+      Path file,
+      boolean running,
+      boolean moved) {}
 
   private final VmConnector connector;
 
@@ -112,7 +117,9 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
         session.name(),
         item.device.device(),
         item.device.file(),
-        item.file, temporary, item.moved);
+        item.file,
+        temporary,
+        item.moved);
   }
 
   private void fill(Released it, Chain content, boolean running) throws IOException {

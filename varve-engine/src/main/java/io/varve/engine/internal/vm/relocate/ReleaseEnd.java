@@ -1,36 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import java.util.ArrayList;
-import java.util.Collection;
-import io.varve.engine.internal.store.pool.Context;
-import io.varve.engine.replica.Destination;
-import io.varve.engine.internal.vm.mirror.DirectRecords;
 import io.varve.engine.DiskAddress;
-import java.time.Duration;
-import io.varve.engine.model.ExcludedDisk;
-import java.nio.file.Files;
-import java.util.HashSet;
-import java.io.IOException;
-import io.varve.engine.catalog.LayerRow;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
-import io.varve.engine.view.Mirrors;
-import java.util.Optional;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.access.machine.RegisteredVm;
-import io.varve.engine.view.ReleaseSpec;
-import io.varve.engine.internal.store.tree.ResolvedDisk;
-import java.util.Set;
-import java.util.UUID;
 import io.varve.engine.internal.access.machine.VmConnector;
-import io.varve.engine.vm.VmDisk;
 import io.varve.engine.internal.access.machine.VmDisks;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.vm.mirror.DirectRecords;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.ReleaseSpec;
+import io.varve.engine.vm.VmDisk;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 
 /// What follows once a released VM is on its new files: it gets direct backups or is unregistered,
 /// and its former disks stay or are deleted. The VM's record changes last, so that an interrupted
@@ -73,7 +73,8 @@ record ReleaseEnd(DirectRecords records, VmDisks vmDisks, ReleaseSpec spec) {
         disks.stream()
             .filter(disk -> isMoved(disk) || (spec.deleteDisks() && released.containsValue(disk)))
             .toList();
-    Mirrors.Settings direct = excluded.stream().anyMatch(ExcludedDisk::writable) ? null : spec.direct();
+    Mirrors.Settings direct =
+        excluded.stream().anyMatch(ExcludedDisk::writable) ? null : spec.direct();
     List<String> notes = describe(disks, deleted, direct != null);
     if (dryRun) {
       return notes;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.internal.vm.mirror.DirectRecords;
-import io.varve.engine.view.ReleaseSpec;
-
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
@@ -20,9 +17,11 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.core.VmsImpl;
+import io.varve.engine.internal.vm.mirror.DirectRecords;
 import io.varve.engine.internal.vm.mirror.MirrorDisks;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.view.ReleaseSpec;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Consumer;
@@ -67,7 +66,9 @@ public record RelocationsImpl(
         operations,
         connector,
         vmDisks,
-        vms, new DirectRecords(mirrors, protection), moves(spec.pool(), false, spec.dryRun()),
+        vms,
+        new DirectRecords(mirrors, protection),
+        moves(spec.pool(), false, spec.dryRun()),
         spec);
   }
 
@@ -80,7 +81,8 @@ public record RelocationsImpl(
   public Relocation release(ReleaseSpec spec, boolean dryRun) {
     ReleaseEnd end = new ReleaseEnd(new DirectRecords(mirrors, protection), vmDisks, spec);
     return Problems.guard(() ->
-        new VmRelease(context, journal, operations, connector, vmDisks, imageFiles, end).run(dryRun));
+        new VmRelease(context, journal, operations, connector, vmDisks, imageFiles, end)
+            .run(dryRun));
   }
 
   @Override

@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import java.util.ArrayList;
 import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
-import io.varve.image.chain.Chain;
-import io.varve.image.chain.ChainOptions;
-import java.util.Comparator;
-import io.varve.image.op.internal.CompareOp;
-import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.catalog.DiskRow;
-import java.nio.file.Files;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.drift.FormerFiles;
-import java.io.IOException;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.tree.Layers;
+import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageException;
 import io.varve.image.LayerFormat;
-import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.store.tree.Layers;
-import java.util.List;
+import io.varve.image.chain.Chain;
+import io.varve.image.chain.ChainOptions;
+import io.varve.image.op.internal.CompareOp;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
-import io.varve.engine.model.NodeRole;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import io.varve.engine.internal.store.pool.PoolDirectory;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.catalog.SnapshotRow;
 import java.util.stream.Stream;
 
 /// A snapshot that an earlier adoption has copied from a base image, and that still equals it. A

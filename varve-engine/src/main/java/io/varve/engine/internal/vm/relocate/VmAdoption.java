@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.internal.vm.mirror.DirectRecords;
-import io.varve.engine.internal.vm.mirror.MirrorRelease;
-import io.varve.engine.internal.store.pool.PoolLocks;
-
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -22,6 +18,7 @@ import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.state.StateFolder;
 import io.varve.engine.internal.store.state.StateRecord;
 import io.varve.engine.internal.store.state.VmStateWriter;
@@ -31,8 +28,9 @@ import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.core.VmsImpl;
+import io.varve.engine.internal.vm.mirror.DirectRecords;
 import io.varve.engine.internal.vm.mirror.MirrorAdoption;
-import io.varve.engine.internal.vm.mirror.MirrorDisks;
+import io.varve.engine.internal.vm.mirror.MirrorRelease;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
@@ -62,7 +60,8 @@ record VmAdoption(
     VmConnector connector,
     VmDisks vmDisks,
     VmsImpl vms,
-    DirectRecords records, DiskMoves moves,
+    DirectRecords records,
+    DiskMoves moves,
     VmAdoptSpec spec) {
 
   Relocation run() throws IOException {
@@ -263,7 +262,7 @@ record VmAdoption(
       return operations.inPool(
           poolDir, unlocked.getFirst(), () -> adopt(poolDir, name, scan, rest));
     }
-        scan.requireBases(journal);
+    scan.requireBases(journal);
     try (VmSession session = connector.hypervisor(name)) {
       new AdoptVmDisks(context, journal, connector).adopt(poolDir, session, scan);
     }

@@ -31,7 +31,10 @@ record VmDiskPlan(
     UUID active,
     @Nullable UUID parent,
     boolean mirrored,
-    long when, List<Frozen> layers, @Nullable UUID base, @Nullable UUID baseFamily) {
+    long when,
+    List<Frozen> layers,
+    @Nullable UUID base,
+    @Nullable UUID baseFamily) {
   /// A state of a source file and the snapshot that it becomes.
   ///
   /// @param internalId of a snapshot inside the file; null for the file's present state

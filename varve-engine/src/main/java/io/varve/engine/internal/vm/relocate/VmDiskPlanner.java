@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.store.pool.PoolDirectory;
-import java.util.stream.Stream;
-
 import static java.nio.file.attribute.PosixFilePermission.OWNER_WRITE;
 
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmStorage;
@@ -25,6 +23,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Turns the files of one device into a tree of layers, and decides which files are moved.
@@ -202,7 +201,9 @@ final class VmDiskPlanner {
         last == null ? null : last.id,
         mirrored,
         Math.max(context.now(), last == null ? 0 : last.when + 1),
-        states.stream().map(this::frozen).toList(), shared == null ? null : shared.id(), shared == null ? null : shared.family());
+        states.stream().map(this::frozen).toList(),
+        shared == null ? null : shared.id(),
+        shared == null ? null : shared.family());
   }
 
   /// The layers of another disk become a single snapshot, because the lower ones may be retired.

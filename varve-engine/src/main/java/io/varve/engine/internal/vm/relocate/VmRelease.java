@@ -1,25 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.internal.store.tree.AutomaticNames;
-import io.varve.engine.catalog.DiskRow;
-import java.util.function.Function;
-import io.varve.engine.file.MountPoints;
-import io.varve.engine.model.NodeRole;
-import io.varve.engine.view.ReleaseSpec;
-import io.varve.engine.StoreException;
-
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.file.MountPoints;
 import io.varve.engine.internal.access.guard.NextStartGuard;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
-import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.disk.core.CopyNeed;
 import io.varve.engine.internal.disk.core.ImageFiles;
@@ -30,11 +24,14 @@ import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.Relocation;
+import io.varve.engine.view.ReleaseSpec;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
@@ -55,6 +52,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 
 /// Gives a libvirt VM standalone files for its disks. [ReleaseEnd] does what follows.
 final class VmRelease {
@@ -230,7 +228,8 @@ final class VmRelease {
           Handover.requireCopyable(session, device.device());
           MappedHoles.requireFew(device.file(), disk.address(), vm);
         }
-        long bytes = moved ? 0 : Math.max(1, CopyNeed.of(FreeSpaceGuard.in(context, directory), content));
+        long bytes =
+            moved ? 0 : Math.max(1, CopyNeed.of(FreeSpaceGuard.in(context, directory), content));
         disks.add(
             new Relocation.Disk(
                 device.device(), disk.address(), file.toString(), List.of(), bytes, running));
@@ -247,8 +246,8 @@ final class VmRelease {
     }
   }
 
-  /// True if the disk is one file once its snapshots are deleted, and that file can get a name in the
-  /// directory.
+  /// True if the disk is one file once its snapshots are deleted, and that file can get a name in
+  /// the directory.
   private boolean isMovable(ResolvedDisk found) throws IOException {
     DiskRow disk = found.disk();
     return spec.deleteDisks()

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.internal.store.journal.Journal;
-import io.varve.engine.view.Mirrors;
-import java.util.Objects;
-
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -12,6 +8,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.guard.NextStartGuard;
 import io.varve.engine.internal.access.machine.PendingDevices;
 import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.LayerFiles;
@@ -26,6 +23,7 @@ import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NonFileDisk;
@@ -52,6 +50,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -334,7 +333,9 @@ public final class VmScan implements Closeable {
 
   private boolean isTaken(String name) {
     PoolDirectory target = poolDir;
-    return target != null && !replaced.contains(pool + "/" + name) && context.read(tx -> tx.disk(target.row().id(), name)).isPresent();
+    return target != null
+        && !replaced.contains(pool + "/" + name)
+        && context.read(tx -> tx.disk(target.row().id(), name)).isPresent();
   }
 
   private void requirePossible() {
