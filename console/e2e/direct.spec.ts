@@ -27,7 +27,10 @@ test.afterAll(async () => {
 const qemuIo = (command: string) =>
   execFileSync("/usr/bin/qemu-io", ["-c", command, join(libvirt.folder, "images/web.qcow2")]);
 
-test("the dialog sets up direct backups, which survive a restore, an adoption and a release", async ({ page, site }) => {
+test("the dialog sets up direct backups, which survive a restore, an adoption and a release", async ({
+  page,
+  site,
+}) => {
   test.slow();
   const region = (name: string) => page.getByRole("region", { name, exact: true });
   const card = region("Backups of this host");

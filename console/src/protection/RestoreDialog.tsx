@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { isRunning } from "../subject/subject";
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { vmUrl } from "../api/address";
@@ -11,6 +10,7 @@ import { command, option } from "../format/command";
 import { repositoryOf } from "../format/place";
 import { count, size, stateTime } from "../format/units";
 import { usePoolChoice } from "../settings/PoolChoice";
+import { isRunning } from "../subject/subject";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import { Details } from "../ui/Details";
@@ -27,7 +27,8 @@ type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
 export const REPLACE_EFFECT =
   "It keeps its identity and protection, and its present disks are kept as a snapshot if they can be read.";
 
-export const RESTART_EFFECT = "The guest is powered off, loses what is only in its memory, and starts afterwards.";
+export const RESTART_EFFECT =
+  "The guest is powered off, loses what is only in its memory, and starts afterwards.";
 
 export const ORIGINAL_EFFECT =
   "Its own images are saved and then overwritten, and lost ones are created. Its definition and firmware state are restored too.";
@@ -117,14 +118,15 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
   const exists = vms?.some((vm) => vm.name === replica?.vm);
   const registered = vms?.find((vm) => vm.name === replica?.vm);
   // A VM whose domain is gone can also continue on its mirrors.
-  const offersOriginal = exists === false || Boolean(registered?.mirrored && !registered.direct && !registered.program);
+  const offersOriginal =
+    exists === false || Boolean(registered?.mirrored && !registered.direct && !registered.program);
   const [wantsOriginal, originalInput] = useFlag();
   const toOriginal = wantsOriginal && offersOriginal;
   const [wantsReplace, replaceInput] = useFlag();
   const replace = exists === true && (wantsReplace || toOriginal);
   const restart = replace && isRunning({ vm: registered });
- const writesImages = toOriginal || (replace && Boolean(registered?.mirrored) && !offersOriginal);
- const copy = !replace && !toOriginal;
+  const writesImages = toOriginal || (replace && Boolean(registered?.mirrored) && !offersOriginal);
+  const copy = !replace && !toOriginal;
   const disksOnly = wantsDisksOnly && !toOriginal;
   const [name, nameInput] = useText(exists && !failback ? `${replica?.vm}-restored` : "");
   const [trustDefinition, trustField] = useTrust();
@@ -176,7 +178,8 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
               option("--as", copy && name),
               option("--libvirt", !disksOnly && libvirt),
             ]),
-        toOriginal && "--to-original", restart && "--restart",
+        toOriginal && "--to-original",
+        restart && "--restart",
         live && !writesImages && "--live",
         copy && failback && "--failback",
         !replace && disksOnly && "--disks-only",
@@ -219,7 +222,8 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
         </div>
       )}
       {restart && <Note tone="warn">{RESTART_EFFECT}</Note>}
-{!writesImages && ( <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
+      {!writesImages && (
+        <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
       )}
       {(replace || !disksOnly) && trustField}
       <Details label="More settings">

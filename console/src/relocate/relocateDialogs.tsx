@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Fragment } from "react";
 import { Checkbox, TextInput } from "@mantine/core";
+import { Fragment } from "react";
 import { useLocation } from "wouter";
 import { diskPath, diskUrl, vmUrl } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
@@ -77,18 +77,26 @@ export function ReleaseVmDialog({ vm }: { vm: string }) {
     const client = dryRun ? api : longApi;
     const body = { to, deleteSnapshots, dryRun };
     if (!all) {
-      const report = await result(client.POST("/vms/{vm}/release", { params: { path: { vm } }, body }));
+      const report = await result(
+        client.POST("/vms/{vm}/release", { params: { path: { vm } }, body }),
+      );
       return { vms: [report], failures: [], warnings: [] };
     }
     const { vms, failed, warnings = [] } = await result(client.POST("/vm-releases", { body }));
     return { vms, failures: failed.map((each) => `${each.vm}: ${each.problem.detail}`), warnings };
   }
-  const plan = usePlan({ to, all, deleteSnapshots }, () => release(true), ({ vms, failures }) => (
-    <>
-      {vms.map((report) => <Fragment key={report.vm}>{showPlan(report)}</Fragment>)}
-      <Warnings of={failures} />
-    </>
-  ));
+  const plan = usePlan(
+    { to, all, deleteSnapshots },
+    () => release(true),
+    ({ vms, failures }) => (
+      <>
+        {vms.map((report) => (
+          <Fragment key={report.vm}>{showPlan(report)}</Fragment>
+        ))}
+        <Warnings of={failures} />
+      </>
+    ),
+  );
   async function run() {
     const { vms, failures, warnings } = await release(false);
     navigate("/");
@@ -103,15 +111,31 @@ export function ReleaseVmDialog({ vm }: { vm: string }) {
       title={`Release ${all ? "all VMs" : vm}`}
       submitLabel="Release"
       destructive={deleteSnapshots}
-      command={command("vm release", all ? "--all" : vm, "--to", to || "DIRECTORY", deleteSnapshots && "--delete-snapshots")}
+      command={command(
+        "vm release",
+        all ? "--all" : vm,
+        "--to",
+        to || "DIRECTORY",
+        deleteSnapshots && "--delete-snapshots",
+      )}
       plan={plan}
       run={run}
     >
       <TextInput
         label="Directory"
-        description="The VM continues on standalone qcow2 files there." required data-autofocus name="to" {...toInput} />
- <Checkbox label="Delete the snapshots" description="This cannot be undone. A VM that is off and has no clones then needs no space for a copy." name="deleteSnapshots" {...deleteInput} />
- <Checkbox label="Release all VMs" name="all" {...allInput} />
+        description="The VM continues on standalone qcow2 files there."
+        required
+        data-autofocus
+        name="to"
+        {...toInput}
+      />
+      <Checkbox
+        label="Delete the snapshots"
+        description="This cannot be undone. A VM that is off and has no clones then needs no space for a copy."
+        name="deleteSnapshots"
+        {...deleteInput}
+      />
+      <Checkbox label="Release all VMs" name="all" {...allInput} />
     </ActionDialog>
   );
 }

@@ -174,7 +174,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   const [chosen, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
   const path = { vm: vm.name };
   const unregisters = hasBackupsOnly(vm);
- const what = vm.mirrored ? `the mirrors of ${vm.name}` : vm.name;
+  const what = vm.mirrored ? `the mirrors of ${vm.name}` : vm.name;
   const query = useQuery({
     queryKey: ["delete-vm-preview", vm.name],
     gcTime: 0,
@@ -197,7 +197,9 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
       };
     navigate("/");
     return {
-      text: unregisters ? `Unregistered ${vm.name}.` : `Deleted ${what}. ${outcome(done.deletions, done.freedBytes + (query.data?.memoryBytes ?? 0))}`,
+      text: unregisters
+        ? `Unregistered ${vm.name}.`
+        : `Deleted ${what}. ${outcome(done.deletions, done.freedBytes + (query.data?.memoryBytes ?? 0))}`,
       warnings: [
         ...(done.undefineCommand ? [`To delete its definition too: ${done.undefineCommand}`] : []),
         ...heldWarning(done.heldBytes),
@@ -210,7 +212,8 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   return (
     <ActionDialog
       title={
-        unregisters ? `Unregister ${vm.name}`
+        unregisters
+          ? `Unregister ${vm.name}`
           : `Delete ${what} with ${vm.mirrored ? "their" : "its disks and"} snapshots`
       }
       submitLabel="Delete"
@@ -224,12 +227,16 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
           <>
             {vm.mirrored && <Note tone="info">The VM and its own disks are not changed.</Note>}
             <Note tone="bad">
-              {unregisters ? `Unregisters ${vm.name}` : `Deletes ${previews.map(({ disk }) => disk).join(", ")}`}
+              {unregisters
+                ? `Unregisters ${vm.name}`
+                : `Deletes ${previews.map(({ disk }) => disk).join(", ")}`}
               {undefines && ", and its libvirt domain"}. Replicas and backups stay
               {excluded.map(({ source }) => `, and so does ${source}`)}.
               {ended.length > 0 && ` Ends ${ended.join(", ")}.`}
             </Note>
-            {!unregisters && <DeletePreview previews={previews} memoryBytes={memoryBytes} detailed />}
+            {!unregisters && (
+              <DeletePreview previews={previews} memoryBytes={memoryBytes} detailed />
+            )}
           </>
         )}
       </Loaded>

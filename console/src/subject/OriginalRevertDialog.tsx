@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { isRunning } from "./subject";
 import { api, result, resultWith, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command } from "../format/command";
@@ -10,19 +9,21 @@ import { ORIGINAL_EFFECT, OriginalImages, RESTART_EFFECT } from "../protection/R
 import { ActionDialog } from "../ui/ActionDialog";
 import { usePlan } from "../ui/plan";
 import { Note, Warnings } from "../ui/states";
+import { isRunning } from "./subject";
 
 const REVERT = "/vms/{vm}/snapshots/{snapshot}/revert";
 
 type Props = {
-  vm: Schemas["Vm"]; name: string;
+  vm: Schemas["Vm"];
+  name: string;
   /** The snapshot as NAME#ID. */
   target: string;
 };
 
 /** Reverts a VM whose disks were left in place. The plan shows the paths before any is written. */
 export function OriginalRevertDialog({ vm: subject, name, target }: Props) {
- const vm = subject.name;
- const restart = isRunning({ vm: subject });
+  const vm = subject.name;
+  const restart = isRunning({ vm: subject });
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
   const params = { path: { vm, snapshot: target } };
   const body = { toOriginal: true, restart, exclude };
@@ -57,12 +58,18 @@ export function OriginalRevertDialog({ vm: subject, name, target }: Props) {
       title={`Revert ${vm} to ${name}`}
       submitLabel={restart ? "Revert and restart" : "Write to the original images"}
       destructive
-      command={command("vm revert", `${vm}@${name}`, !subject.program && "--to-original", restart && "--restart", excludeOptions)}
+      command={command(
+        "vm revert",
+        `${vm}@${name}`,
+        !subject.program && "--to-original",
+        restart && "--restart",
+        excludeOptions,
+      )}
       plan={plan}
       run={run}
     >
       <Note tone="info">{ORIGINAL_EFFECT}</Note>
-{restart && <Note tone="warn">{RESTART_EFFECT}</Note>}
+      {restart && <Note tone="warn">{RESTART_EFFECT}</Note>}
       {excludeField}
     </ActionDialog>
   );

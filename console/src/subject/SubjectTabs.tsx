@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { hasBackupsOnly } from "./subject";
+
 import { SegmentedControl } from "@mantine/core";
 import { diskUrl, vmUrl } from "../api/address";
 import { FilesTab } from "../files/FilesTab";
@@ -9,7 +9,7 @@ import { ServeTab } from "../serve/ServeTab";
 import { TreeTab } from "../tree/TreeTab";
 import { Links } from "../ui/page";
 import { useUrlState } from "../ui/state";
-import { disksOf, type Subject, subjectName } from "./subject";
+import { disksOf, hasBackupsOnly, type Subject, subjectName } from "./subject";
 import { TimelineTab } from "./TimelineTab";
 
 /** The tabs that show one disk. The default is its snapshots. */

@@ -107,7 +107,10 @@ function TakeDialog({ subject }: { subject: Subject }) {
       />
       <TextInput label="Description" name="description" {...descriptionInput} />
       {vm?.direct ? (
-        <Note tone="info">It is stored as a backup, and expires with the VM's other backups. For instant snapshots and clones, choose Adopt.</Note>
+        <Note tone="info">
+          It is stored as a backup, and expires with the VM's other backups. For instant snapshots
+          and clones, choose Adopt.
+        </Note>
       ) : (
         <TextInput
           label="Expires"

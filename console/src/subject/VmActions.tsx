@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { FirstSnapshotDialog } from "../relocate/FirstSnapshotDialog";
+
 import { Menu } from "@mantine/core";
 import { IconPlayerPlay, IconPower, IconShield } from "@tabler/icons-react";
 import { result, type Schemas } from "../api/client";
@@ -7,6 +7,7 @@ import { longApi } from "../api/operations";
 import { MigrateDialog } from "../cluster/MigrateDialog";
 import { ProtectDialog } from "../protection/ProtectDialog";
 import { UnprotectDialog } from "../protection/UnprotectDialog";
+import { FirstSnapshotDialog } from "../relocate/FirstSnapshotDialog";
 import { MoveDialog, ReleaseVmDialog } from "../relocate/relocateDialogs";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
@@ -15,7 +16,7 @@ import { DeleteVmDialog } from "./DeleteDialog";
 import { FlattenVmDialog } from "./FlattenVmDialog";
 import { RenameVmDialog } from "./RenameVmDialog";
 import { StopVmDialog } from "./StopVmDialog";
-import { isRunning, hasBackupsOnly } from "./subject";
+import { hasBackupsOnly, isRunning } from "./subject";
 import { TakeButton } from "./TakeDialog";
 
 type Vm = Schemas["Vm"];
@@ -75,9 +76,11 @@ export function VmActions({ vm, disk, protection }: Props) {
         Protect
       </ActionButton>
       {vm.direct && (
- <ActionButton size="sm" needs="admin" dialog={<FirstSnapshotDialog given={name} />}>Adopt</ActionButton>
- )}
- {disk && <TakeButton subject={{ disk, vm }} />}
+        <ActionButton size="sm" needs="admin" dialog={<FirstSnapshotDialog given={name} />}>
+          Adopt
+        </ActionButton>
+      )}
+      {disk && <TakeButton subject={{ disk, vm }} />}
       <ActionMenu size="sm" label={`More actions for ${name}`}>
         {host ? (
           <ActionItem
@@ -91,7 +94,8 @@ export function VmActions({ vm, disk, protection }: Props) {
             Rename VM
           </ActionItem>
         )}
-        {disk && !hasBackupsOnly(vm) && ( <ActionItem dialog={<MoveDialog subject={{ disk, vm }} />}>
+        {disk && !hasBackupsOnly(vm) && (
+          <ActionItem dialog={<MoveDialog subject={{ disk, vm }} />}>
             {vm.mirrored ? "Move its mirrors" : "Move to another pool"}
           </ActionItem>
         )}

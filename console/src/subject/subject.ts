@@ -48,4 +48,5 @@ export function forbidden(capability: Schemas["Capability"] | undefined): string
 }
 
 /** True if no pool has data of a VM. */
-export const hasBackupsOnly = (vm: Schemas["Vm"]) => Boolean(vm.direct) && vm.snapshots.length === 0;
+export const hasBackupsOnly = (vm: Schemas["Vm"]) =>
+  Boolean(vm.direct) && vm.snapshots.length === 0;

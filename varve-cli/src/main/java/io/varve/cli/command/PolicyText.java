@@ -73,7 +73,11 @@ final class PolicyText {
     List<String> lines = new ArrayList<>();
     for (HostRule rule : rules) {
       lines.add("rule for the domains of " + rule.libvirt());
-      add(lines, "pool", rule.pool());
+      if (rule.settings().stream()
+          .noneMatch(
+              each -> each.setting() == ProtectionSetting.DIRECT && !each.values().isEmpty())) {
+        add(lines, "pool", rule.pool());
+      }
       for (PolicySetting each : rule.settings()) {
         if (!each.values().isEmpty()) {
           add(lines, Enums.word(each.setting()), value(each.setting(), each.values()));

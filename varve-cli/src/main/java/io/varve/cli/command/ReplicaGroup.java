@@ -299,7 +299,7 @@ final class ReplicaGroup {
         // Scripts were promised the time of the last update in this column.
         Instant time = session.script() ? copy.last() : copy.baseCreated();
         table.row(
-            copy.disk(),
+            session.script() ? copy.disk() : DirectRecordNames.display(copy.disk()),
             copy.to(),
             copy.base() == null ? "-" : "@" + copy.base(),
             time == null ? "-" : session.time(time),

@@ -87,7 +87,9 @@ final class UpkeepAction extends Action {
   private static void print(Session session, UpkeepEvent event) {
     if (event.kind() != UpkeepEventKind.UNCHANGED) {
       boolean bad = event.kind() == UpkeepEventKind.FAILED || event.kind() == UpkeepEventKind.FULL;
-      line(session, (bad ? "! " : "") + event.subject() + ": " + event.text());
+      line(
+          session,
+          (bad ? "! " : "") + DirectRecordNames.display(event.subject()) + ": " + event.text());
       if (event.cure() != null) {
         line(session, "  cure: " + Problems.cure(event.cure()));
       }

@@ -136,6 +136,11 @@ final class VmDelete extends Action {
               .formatted(
                   preview.vm(), preview.snapshot(), String.join(", ", preview.repositories())));
     }
+    if (unregisters(preview)) {
+      return List.of(
+          "vm %s: would be unregistered; %s".formatted(preview.vm(), DOMAIN_STAYS),
+          "  would end: " + (preview.ended().isEmpty() ? "nothing" : ended(preview.ended())));
+    }
     List<String> lines = new ArrayList<>();
     for (DiskDeletionPreview disk : preview.previews()) {
       lines.addAll(
@@ -168,6 +173,13 @@ final class VmDelete extends Action {
     if (!preview.repositories().isEmpty()) {
       return "Deletes the backup %s@%s from %s. This cannot be undone."
           .formatted(preview.vm(), preview.snapshot(), String.join(", ", preview.repositories()));
+    }
+    if (unregisters(preview)) {
+      return "Unregisters VM %s; %s.%s"
+          .formatted(
+              preview.vm(),
+              DOMAIN_STAYS,
+              preview.ended().isEmpty() ? "" : " Ends " + ended(preview.ended()) + ".");
     }
     List<DiskDeletionPreview> disks = preview.previews();
     String notes =
@@ -223,6 +235,14 @@ final class VmDelete extends Action {
                         .toList()));
   }
 
+  private static boolean unregisters(VmDeletionPreview preview) {
+    return preview.snapshot() == null
+        && preview.mirrored() != null
+        && preview.previews().stream()
+            .allMatch(each ->
+                DirectRecordNames.isOne(each.disk()) && each.preview().snapshots().isEmpty());
+  }
+
   private static String recoverable(VmDeletionPreview preview) {
     return TimeSpan.display(Duration.ofSeconds(preview.recoverableSeconds()));
   }
@@ -234,7 +254,13 @@ final class VmDelete extends Action {
               .formatted(
                   deletion.vm(), deletion.snapshot(), String.join(", ", deletion.repositories())));
     }
-    List<String> lines = new ArrayList<>(DeletionText.lines(session, deletion.report()));
+    List<String> report = DeletionText.lines(session, deletion.report());
+    boolean unregistered =
+        deletion.mirrored() != null
+            && deletion.report().deletions().stream()
+                .allMatch(each -> DirectRecordNames.isOne(each.deleted()));
+    List<String> lines =
+        new ArrayList<>(unregistered && deletion.report().failure() == null ? List.of() : report);
     if (deletion.snapshot() == null) {
       lines.add(
           "vm %s: %s"
@@ -244,7 +270,8 @@ final class VmDelete extends Action {
                       ? "deleted, with its domain"
                       : deletion.mirrored() == null
                           ? "deleted"
-                          : "mirrors deleted; " + DOMAIN_STAYS));
+                          : (unregistered ? "unregistered; " : "mirrors deleted; ")
+                              + DOMAIN_STAYS));
     }
     if (!deletion.ended().isEmpty()) {
       lines.add("  ended: " + ended(deletion.ended()));

@@ -24,6 +24,7 @@ import io.varve.ops.health.Checks;
 import io.varve.ops.health.TakeoverReadiness;
 import io.varve.ops.machine.LibvirtWarnings;
 import io.varve.ops.pool.LowSpaceCheck;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.sharing.OwnerHosts;
 import java.util.ArrayList;
 import java.util.List;
@@ -82,6 +83,10 @@ public final class DoctorHandlers {
       }
     }
 
+    findings.removeIf(each ->
+        request.pools().isEmpty()
+            && each.ailments().isEmpty()
+            && RecordsPool.isHidden(each.pool(), context));
     return new Examination(
         findings,
         LibvirtWarnings.nearLimit(varve, names::contains),

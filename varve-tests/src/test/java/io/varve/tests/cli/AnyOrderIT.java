@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.Effort;
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
-import java.util.stream.Collectors;
-import io.varve.testkit.Effort;
-import java.util.HashMap;
-import java.io.IOException;
-import tools.jackson.databind.JsonNode;
-import io.varve.testkit.LibvirtDaemon;
-import java.util.List;
-import java.util.Map;
-import org.junit.jupiter.params.provider.MethodSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
-
-import static org.assertj.core.api.Assertions.assertThat;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import tools.jackson.databind.JsonNode;
 
 /// The README's commands for snapshots, schedules, clones and backups, on a new host with three
 /// running VMs. An exhaustive run has all 24 orders; any other has each pair in both orders.
@@ -26,7 +26,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 class AnyOrderIT {
   private static final List<String> VMS = List.of("app", "db", "shop");
 
-  enum Job { SNAPSHOT, SCHEDULE, CLONE, BACKUP }
+  enum Job {
+    SNAPSHOT,
+    SCHEDULE,
+    CLONE,
+    BACKUP
+  }
 
   private static LibvirtDaemon daemon;
   private DirectBed bed;
@@ -58,11 +63,19 @@ class AnyOrderIT {
 
   static Stream<List<Job>> orders() {
     List<Job> jobs = List.of(Job.values());
-    return Effort.isExhaustive() ? permutations(jobs) : Stream.of(jobs, jobs.reversed(), List.of(Job.BACKUP, Job.SCHEDULE, Job.SNAPSHOT, Job.CLONE));
+    return Effort.isExhaustive()
+        ? permutations(jobs)
+        : Stream.of(
+            jobs, jobs.reversed(), List.of(Job.BACKUP, Job.SCHEDULE, Job.SNAPSHOT, Job.CLONE));
   }
 
   private static Stream<List<Job>> permutations(List<Job> jobs) {
-    return jobs.isEmpty() ? Stream.of(List.of()) : jobs.stream().flatMap(first -> permutations(jobs.stream().filter(each -> each != first).toList()).map(rest -> Stream.concat(Stream.of(first), rest.stream()).toList()));
+    return jobs.isEmpty()
+        ? Stream.of(List.of())
+        : jobs.stream()
+            .flatMap(first ->
+                permutations(jobs.stream().filter(each -> each != first).toList())
+                    .map(rest -> Stream.concat(Stream.of(first), rest.stream()).toList()));
   }
 
   @ParameterizedTest
@@ -86,9 +99,13 @@ class AnyOrderIT {
     }
     bed.night();
     vms.ok("status");
-    assertThat(vms.ok("pool list") + vms.ok("vm list") + vms.ok("status")).doesNotContain("records");
+    assertThat(vms.ok("pool list") + vms.ok("vm list") + vms.ok("status"))
+        .doesNotContain("records");
     for (String vm : VMS) {
-      assertThat(settings(vm)).containsEntry("keep", "12h,7d").containsEntry("to", "repo::usb").containsEntry("at", "02:00");
+      assertThat(settings(vm))
+          .containsEntry("keep", "12h,7d")
+          .containsEntry("to", "repo::usb")
+          .containsEntry("at", "02:00");
       bed.assertNewestIsCurrent("usb", vm);
       vms.ok("vm revert %s@first --restart --yes".formatted(vm));
       MirrorBed.assertEqual(vms.contents(vm), before.get(vm));
@@ -113,7 +130,19 @@ class AnyOrderIT {
   }
 
   private Map<String, String> settings(String vm) {
-    return bed.host.cli.ok("vm", "protect", vm, "--show", "--json").json().findValue("settings").valueStream()
-        .collect(Collectors.toMap(each -> each.get("name").asString(), each -> each.get("values").valueStream().map(JsonNode::asString).collect(Collectors.joining(" "))));
+    return bed.host
+        .cli
+        .ok("vm", "protect", vm, "--show", "--json")
+        .json()
+        .findValue("settings")
+        .valueStream()
+        .collect(
+            Collectors.toMap(
+                each -> each.get("setting").asString(),
+                each ->
+                    each.get("values")
+                        .valueStream()
+                        .map(JsonNode::asString)
+                        .collect(Collectors.joining(" "))));
   }
 }

@@ -1,29 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.params.provider.CsvSource;
-import java.nio.file.Files;
-import java.io.IOException;
-import io.varve.testkit.LibvirtDaemon;
-import java.util.List;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import io.varve.testkit.QemuTools;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.api.relocate.ReleaseVm;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.vm.SnapshotVm;
+import io.varve.api.vm.VmOperations;
+import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.QemuTools;
+import io.varve.testkit.VirtInstall;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.assertj.core.api.SoftAssertions;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import io.varve.testkit.VirtInstall;
-import io.varve.api.vm.VmOperations;
-
-import static org.assertj.core.api.Assertions.assertThat;
 
 /// A VM with direct backups enters a pool and leaves it, and keeps its backups.
 @Tag("libvirt")
@@ -99,7 +100,7 @@ class DirectAdoptionIT {
 
     vms.write("web");
     List<byte[]> adopted = vms.contents("web");
-    assertThat(vms.ok("vm snapshot web@adopted --adopt")).contains("atomic snapshot of 2 disks");
+    assertThat(vms.ok("vm snapshot web@pooled --adopt")).contains("atomic snapshot of 2 disks");
     assertThat(vms.virsh("checkpoint-list --name web")).isBlank();
     assertBackupsContinue("web", id);
     assertThat(bed.qemuPid("web")).isEqualTo(process);
@@ -108,7 +109,7 @@ class DirectAdoptionIT {
     MirrorBed.assertEqual(vms.contents("old"), direct);
     vms.ok("vm revert web@direct --restart --yes");
     MirrorBed.assertEqual(vms.contents("web"), direct);
-    vms.ok("vm revert web@adopted --restart --yes");
+    vms.ok("vm revert web@pooled --restart --yes");
     MirrorBed.assertEqual(vms.contents("web"), adopted);
     vms.write("web");
     bed.night();
@@ -133,12 +134,18 @@ class DirectAdoptionIT {
   }
 
   @ParameterizedTest
-  @CsvSource({"record, 1", "record, 2", "placement, 1"})
-  void aKilledAdoptionIsRepeated(String step, int number) throws IOException {
+  @CsvSource({"record, 1, true", "record, 2, false", "placement, 1, true", "placement, 1, false"})
+  void aKilledAdoptionIsRepeatedOrCompletedByUpkeep(String step, int number, boolean repeated)
+      throws IOException {
     startProtected("web");
     String id = id("web");
-    bed.kill("vm-adopt", step, number, VmOperations.SNAPSHOT, new SnapshotVm("web", "first", false, null, false, null, null, false, null, true, null));
-    if (number == 1) {
+    bed.kill(
+        "vm-adopt",
+        step,
+        number,
+        VmOperations.SNAPSHOT,
+        new SnapshotVm("web", "first", false, null, false, null, null, false, null, true, null));
+    if (repeated) {
       assertThat(vms.ok("vm snapshot web@first --adopt")).contains("atomic snapshot of 2 disks");
     }
     assertBackupsContinue("web", id);
@@ -179,13 +186,16 @@ class DirectAdoptionIT {
     assertThat(vms.fails("vm release --all --delete-snapshots --to " + out)).contains("--yes");
     String released = vms.ok("vm release --all --delete-snapshots --yes --to " + out);
 
-    assertThat(released.substring(released.indexOf("vm web"))).contains("copy: none").doesNotContain("copy: about");
+    assertThat(released.substring(released.indexOf("vm web")))
+        .contains("copy: none")
+        .doesNotContain("copy: about");
     MirrorBed.assertEqual(vms.contents("web"), original);
     MirrorBed.assertEqual(vms.contents("copy"), clone);
     for (String vm : List.of("web", "copy")) {
       for (Path file : vms.files(vm)) {
         QemuTools.require().img("check", file.toString()).ok();
-        assertThat(QemuTools.require().img("info", file.toString()).ok().out()).doesNotContain("backing");
+        assertThat(QemuTools.require().img("info", file.toString()).ok().out())
+            .doesNotContain("backing");
       }
       vms.virsh("start --paused " + vm);
     }
@@ -225,9 +235,14 @@ class DirectAdoptionIT {
     List<Long> sizes = new ArrayList<>();
     for (String vm : List.of("one", "two", "changed")) {
       if (vm.equals("changed")) {
-        FindingBed.shell("cp -p %s %1$s.old; printf other | dd of=%1$s conv=notrunc; touch -r %1$s.old %1$s".formatted(base));
+        FindingBed.shell(
+            "cp -p %s %1$s.old; printf other | dd of=%1$s conv=notrunc; touch -r %1$s.old %1$s"
+                .formatted(base));
       }
-      vms.define(VirtInstall.BIOS, vm, MirrorBed.disk(vms.image(vm + ".qcow2", "-f qcow2 -F raw -b " + base + " %s"), "vda"));
+      vms.define(
+          VirtInstall.BIOS,
+          vm,
+          MirrorBed.disk(vms.image(vm + ".qcow2", "-f qcow2 -F raw -b " + base + " %s"), "vda"));
       vms.write(vm);
       List<byte[]> expected = vms.contents(vm);
       vms.ok("vm snapshot %s@first --adopt".formatted(vms.address(vm)));
@@ -245,11 +260,39 @@ class DirectAdoptionIT {
   void theRecordsOfDirectBackupsAreNoPool() throws IOException {
     startProtected("web");
     vms.ok("vm snapshot web@named");
-    for (String command : List.of("pool list", "disk list", "vm list", "status", "vm show web", "vm protect web --show", "vm protect --all --show --libvirt " + daemon.uri(), "vm protect web --keep 14d", "backup now", "schedule list", "vm revert web@named --restart --dry-run", "vm restore repo::usb/web --replace --restart --yes", "vm delete web@named --dry-run", "vm delete web@named --yes")) {
+    SoftAssertions softly = new SoftAssertions();
+    for (String command :
+        List.of(
+            "pool list",
+            "disk list",
+            "vm list",
+            "status",
+            "vm show web",
+            "vm protect web --show",
+            "vm protect --all --show --libvirt " + daemon.uri(),
+            "vm protect web --keep 14d",
+            "backup now",
+            "upkeep",
+            "runs",
+            "doctor",
+            "replica list",
+            "schedule list",
+            "vm revert web@named --restart --dry-run",
+            "vm restore repo::usb/web --replace --restart --yes",
+            "vm delete web@named --dry-run",
+            "vm delete web@named --yes",
+            "vm delete web --dry-run",
+            "vm delete web --yes")) {
+      if (command.equals("upkeep")) {
+        vms.write("web");
+        bed.host.passHours(24);
+      }
       Cli.Result result = bed.host.cli.ok(command.split(" "));
-      assertThat(result.out() + result.err()).as(command).doesNotContain("records");
+      softly.assertThat(result.out() + result.err()).as(command).doesNotContain("records");
     }
+    softly.assertAll();
     assertThat(bed.names("usb", "web")).doesNotContain("named");
+    bed.protectAll();
     assertThat(vms.fails("vm adopt web --pool records")).contains("reserved");
     assertThat(vms.fails("disk create records/lab 1M")).contains("reserved");
     assertThat(vms.fails("vm restore repo::usb/web --as copy --pool records")).contains("reserved");

@@ -53,13 +53,15 @@ final class DirectBed implements AutoCloseable {
 
   /// Leaves the host as a new one is.
   void removePools() {
-    vms.ok("pool remove p --yes");
-    vms.ok("pool remove other --yes");
+    vms.ok("pool forget p --yes");
+    vms.ok("pool forget other --yes");
   }
 
   /// Sets up the README's backups.
   String protectAll() {
-    return vms.ok("vm protect --all --direct --keep 7d --at 02:00 --quiesce --to repo::usb --libvirt " + vms.daemon.uri());
+    return vms.ok(
+        "vm protect --all --direct --keep 7d --at 02:00 --quiesce --to repo::usb --libvirt "
+            + vms.daemon.uri());
   }
 
   /// Starts a domain whose one raw disk is filled with random data.

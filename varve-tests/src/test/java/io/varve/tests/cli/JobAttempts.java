@@ -70,7 +70,8 @@ final class JobAttempts {
               ran -> ran.out().equals(JobBed.GREETING));
       case CLONE ->
           attempt(
-              "vm clone %s@first %s-clone --adopt%s".formatted(vm, vm, hasLayers() ? "" : " --full"),
+              "vm clone %s@first %s-clone --adopt%s"
+                  .formatted(vm, vm, hasLayers() ? "" : " --full"),
               _ -> isCopy(vm + "-clone"));
       case DELETE -> delete();
       case REVERT -> back("vm revert %s@first --yes".formatted(vm));
@@ -187,7 +188,7 @@ final class JobAttempts {
       steps.add(step);
       if (step.startsWith("--")) {
         line += " " + step;
-      } else if (isSameJob(step, line) ) {
+      } else if (isSameJob(step, line)) {
         line = step + (line.contains(" --yes") && !step.contains(" --yes") ? " --yes" : "");
       } else if (type(step, transcript).code() != 0) {
         return new Outcome(Result.DEAD_END, transcript.toString());

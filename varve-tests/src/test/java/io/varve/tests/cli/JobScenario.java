@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
-import java.util.Comparator;
-
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.stream.Stream;
@@ -86,8 +85,9 @@ record JobScenario(SetUp setUp, State state, Destination destination, List<Job> 
                   complete
                       || job.compareTo(Job.SNAPSHOT) <= 0
                       || job.ordinal() % states == state.ordinal())
- // A clone adopts the VM.
- .sorted(Comparator.comparing(job -> job == Job.CLONE)).toList();
+              // A clone adopts the VM.
+              .sorted(Comparator.comparing(job -> job == Job.CLONE))
+              .toList();
       all.add(
           new JobScenario(
               SetUp.DIRECT,

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
-import java.util.EnumSet;
-import org.junit.jupiter.api.Test;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
@@ -18,6 +15,7 @@ import io.varve.tests.cli.JobScenario.State;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +23,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -89,7 +88,8 @@ class JobTableIT {
       }
     }
 
-    List<String> manual = manual(); assertSoftly(softly ->
+    List<String> manual = manual();
+    assertSoftly(softly ->
         outcomes.forEach((job, outcome) ->
             softly
                 .assertThat(outcome.result())
@@ -98,31 +98,33 @@ class JobTableIT {
   }
 
   @Test
- void directBackupsAndAdoptedDisksHaveTheSameCommands() throws IOException {
- List<String> manual = manual();
- List<String> titles = cells(manual, "Job");
- for (Job job : EnumSet.complementOf(EnumSet.of(Job.WHERE))) {
- List<String> row = cells(manual, job.title);
- assertThat(row.get(titles.indexOf("Direct backups"))).as(job.title).isEqualTo(row.get(titles.indexOf("Adopted")));
- }
- }
+  void directBackupsAndAdoptedDisksHaveTheSameCommands() throws IOException {
+    List<String> manual = manual();
+    List<String> titles = cells(manual, "Job");
+    for (Job job : EnumSet.complementOf(EnumSet.of(Job.WHERE))) {
+      List<String> row = cells(manual, job.title);
+      assertThat(row.get(titles.indexOf("Direct backups")))
+          .as(job.title)
+          .isEqualTo(row.get(titles.indexOf("Adopted")));
+    }
+  }
 
- private static List<String> manual() throws IOException {
- return Files.readAllLines(Path.of(System.getProperty("varve.root"), "docs/guide/README.md"));
- }
+  private static List<String> manual() throws IOException {
+    return Files.readAllLines(Path.of(System.getProperty("varve.root"), "docs/guide/README.md"));
+  }
 
- private static Result expected(List<String> manual, JobScenario scenario, Job job) {
+  private static Result expected(List<String> manual, JobScenario scenario, Job job) {
     if (job == Job.WHERE) {
- return scenario.setUp() == JobScenario.SetUp.DIRECT ? Result.UNSUPPORTED : Result.WORKS;
- }
- String cell = cells(manual, job.title).get(cells(manual, "Job").indexOf(scenario.setUp().title));
+      return scenario.setUp() == JobScenario.SetUp.DIRECT ? Result.UNSUPPORTED : Result.WORKS;
+    }
+    String cell =
+        cells(manual, job.title).get(cells(manual, "Job").indexOf(scenario.setUp().title));
     State state = scenario.state();
     return switch (cell) {
       case "yes" -> Result.WORKS;
-      
+
       case "no" -> Result.UNSUPPORTED;
-      case "off, or `--restart`" ->
-          state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;
+      case "off, or `--restart`" -> state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;
       case "if not running", "if running, needs `--memory`", "`--full`, if not running" ->
           state == State.RUNNING ? Result.AFTER_ADVICE : Result.WORKS;
       default -> throw new AssertionError("the manual's table has the unknown cell: " + cell);

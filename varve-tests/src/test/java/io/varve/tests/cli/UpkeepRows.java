@@ -60,12 +60,21 @@ final class UpkeepRows {
                 bed.upkeep();
               },
               after(bed -> Files.createFile(bed.folder.resolve("ready")))),
-          row(FindingCode.RULE_NOT_MET, "a new domain", bed -> {
- bed.pool("vault");
- bed.vm("web");
- bed.ok("vm protect --all --keep 7d --to vault --libvirt " + bed.daemon.uri());
- bed.vm("later"); }, RUN, RUN).with(Trait.CLEARED_BY_UPKEEP),
- row( FindingCode.SNAPSHOT_OVERDUE, "a missed run",
+          row(
+                  FindingCode.RULE_NOT_MET,
+                  "a new domain",
+                  bed -> {
+                    bed.pool("vault");
+                    bed.vm("web");
+                    bed.ok("vm protect --all --keep 7d --to vault --libvirt " + bed.daemon.uri());
+                    bed.vm("later");
+                  },
+                  RUN,
+                  RUN)
+              .with(Trait.CLEARED_BY_UPKEEP),
+          row(
+                  FindingCode.SNAPSHOT_OVERDUE,
+                  "a missed run",
                   bed -> {
                     bed.disk();
                     bed.ok("schedule set p/lab --keep 24h");

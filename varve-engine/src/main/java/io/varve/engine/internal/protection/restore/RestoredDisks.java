@@ -90,7 +90,7 @@ record RestoredDisks(RestoreDependencies dependencies, Restores.Spec spec, Resto
 
   private boolean check(ResolvedDisk disk) throws IOException {
     Policy.require(context(), disk.poolDir(), Verb.STORAGE_SNAPSHOT);
-    if (Files.exists(activeFile(disk))) {
+    if (!spec.willStop() && Files.exists(activeFile(disk))) {
       LayerFiles.requireUnwritten(activeFile(disk));
     }
     LostLayers lost = LostLayers.of(context(), disk);

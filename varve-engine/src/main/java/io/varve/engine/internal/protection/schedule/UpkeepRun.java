@@ -4,6 +4,7 @@ package io.varve.engine.internal.protection.schedule;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.access.guard.NextStartGuard;
+import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.disk.snapshot.SnapshotTrash;
 import io.varve.engine.internal.store.journal.Args;
@@ -97,7 +98,11 @@ final class UpkeepRun {
           "interrupted operations were not recovered",
           services.vms()::recover);
     }
-    ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
+    ScheduleAssignments found = ScheduleAssignments.resolve(context, vms, services.vms());
+    ScheduleAssignments units =
+        !dryRun && completeAdoptions(found)
+            ? ScheduleAssignments.resolve(context, vms, services.vms())
+            : found;
     for (ScheduleAssignments.Problem problem : units.problems()) {
       if (only == null
           || problem.pools().isEmpty()
@@ -121,6 +126,33 @@ final class UpkeepRun {
         withPeers(units, selected),
         units.poolDirs().stream().filter(poolDir -> isIn(poolDir, only)).toList());
     return List.copyOf(pulls.values());
+  }
+
+  /// An interrupted adoption leaves a VM with direct backups on layers, or without its records.
+  ///
+  /// @return false if there is no such VM
+  private boolean completeAdoptions(ScheduleAssignments units) throws IOException {
+    boolean any = false;
+    for (RegisteredVm vm : vms.listed()) {
+      if (vm.isDirect()
+          && (lacksRecords(vm)
+              || targetsOf(units, vm.name()).stream()
+                  .flatMap(unit -> Objects.requireNonNull(unit.vm()).disks().stream())
+                  .anyMatch(disk -> PoolDirectory.layerOf(disk.file()).isPresent()))) {
+        any = true;
+        events.attempt(
+            EventSubject.vm(vm.name()),
+            "its adoption was not completed",
+            () -> services.mirrors().tidy(vm.name()));
+      }
+    }
+    return any;
+  }
+
+  private boolean lacksRecords(RegisteredVm vm) {
+    return vm.recordedDisks().stream()
+        .flatMap(disk -> Stream.ofNullable(disk.id()))
+        .noneMatch(id -> context.read(tx -> tx.disk(id)).isPresent());
   }
 
   void runFor(String vm, VmSchedules.DirectBackups backups) throws IOException {
