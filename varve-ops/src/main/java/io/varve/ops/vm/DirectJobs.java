@@ -118,7 +118,7 @@ final class DirectJobs extends MirrorJobs {
     if (!request.adopt() && !isLocal(request.vm(), request.snapshot())) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
-          "VM '%s' has no disk in a pool".formatted(request.vm()),
+          "VM '%s' is backed up directly, and has no disk in a pool".formatted(request.vm()),
           "To move its disks into a pool first, add --adopt. Its backups continue.");
     }
   }

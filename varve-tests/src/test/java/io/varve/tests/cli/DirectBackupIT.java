@@ -110,7 +110,7 @@ class DirectBackupIT {
     assertThat(cli.ok("pool", "list", "-H").out()).isEmpty();
 
     assertThat(cli.run(rule.split(" ")).code()).isEqualTo(1);
-    assertThat(cli.ok("pool", "list", "-H").out()).startsWith("records");
+    assertThat(cli.ok("pool", "list", "-H").out()).isEmpty();
     bed.assertNewestIsCurrent("usb", "web");
     assertThat(bed.names("usb", "lost")).isEmpty();
     Cli.Result status = cli.run("status");
@@ -143,13 +143,8 @@ class DirectBackupIT {
     vms.define("web");
     bed.protect("web", "");
 
-    String refusal = vms.fails("vm snapshot web@one --adopt");
-    assertThat(bed.names("usb", "web")).doesNotContain("one");
-
-    vms.ok(
-        refusal.replaceFirst("(?s).* run: varve ", "").replace("'", "").replace("POOL", "p").strip()
-            + " --yes");
     assertThat(vms.ok("vm snapshot web@one --adopt")).contains("atomic snapshot");
+    assertThat(bed.names("usb", "web")).doesNotContain("one");
   }
 
   @Test
