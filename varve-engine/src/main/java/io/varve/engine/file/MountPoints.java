@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.file;
 
+import java.util.Comparator;
+
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.ffi.Errno;
@@ -57,19 +59,15 @@ public final class MountPoints {
   }
 
   /// True if a hard link can connect two directories, which it cannot across two bind mounts of one
-  /// file system. `rename` compares the mounts before it looks for the file, so a missing file
-  /// shows that without changing anything.
+  /// file system.
   public static boolean isSameMount(Path one, Path other) throws IOException {
-    if (!Files.getAttribute(one, "unix:dev").equals(Files.getAttribute(other, "unix:dev"))) {
-      return false;
-    }
-    String missing = "." + UUID.randomUUID();
-    try {
-      Files.move(one.resolve(missing), other.resolve(missing), StandardCopyOption.ATOMIC_MOVE);
-      return true;
-    } catch (FileSystemException e) {
-      return !(e instanceof AtomicMoveNotSupportedException);
-    }
+    List<Path> mounted = mounted();
+    return FileStat.of(one).device() == FileStat.of(other).device()
+        && innermost(mounted, one.toRealPath()).equals(innermost(mounted, other.toRealPath()));
+  }
+
+  private static Optional<Path> innermost(List<Path> mounted, Path folder) {
+    return mounted.stream().filter(folder::startsWith).max(Comparator.comparing(Path::getNameCount));
   }
 
   /// Refuses to create a directory under an empty mount point of `/etc/fstab`.

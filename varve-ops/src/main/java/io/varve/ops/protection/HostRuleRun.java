@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.relocate.LostPools;
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
@@ -415,7 +416,9 @@ public final class HostRuleRun {
 
   /// Registers a domain that has disks in a pool. Upkeep does not, because a clone or a restore may
   /// be about to.
-  private Mirrors.Domain registered(Mirrors.Domain domain) throws IOException {
+  private Mirrors.Domain registered(Mirrors.Domain found) throws IOException {
+ boolean added = !dryRun && !inUpkeep && found.vm() == null && LostPools.addThoseAt(found.address(), found.name(), context);
+ Mirrors.Domain domain = added ? mirrors.domain(found.address()).orElse(found) : found;
     if (dryRun || inUpkeep || !PolicyResolver.UNREGISTERED.equals(coverage.obstacle(domain))) {
       return domain;
     }

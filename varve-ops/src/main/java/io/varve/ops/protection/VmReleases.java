@@ -89,29 +89,41 @@ record VmReleases(
   }
 
   private RelocationReport release(String vm, boolean freeNames) throws IOException {
+    List<String> flattened = new ArrayList<>();
+    try {
+      return release(vm, freeNames, flattened);
+    } catch (IOException | VarveException e) {
+      flattened.forEach(disk -> context.warn("the snapshots of %s were deleted before its release failed".formatted(disk)));
+      throw e;
+    }
+  }
+
+  /// @param flattened gets the disks whose snapshots are deleted
+  private RelocationReport release(String vm, boolean freeNames, List<String> flattened) throws IOException {
     Internals engine = context.internals();
-    ReleaseSpec spec = new ReleaseSpec(vm, directory, deleteSnapshots, freeNames, direct(vm));
+ if (!dryRun) {
+ // The plan cannot be made beside an interrupted release.
+ context.varve().vms().recover();
+ }
+ ReleaseSpec spec = new ReleaseSpec(vm, directory, deleteSnapshots, freeNames, direct(vm));
     Relocation plan =
         dryRun || deleteSnapshots || spec.direct() != null ? engine.release(spec, true) : null;
     if (plan != null && !dryRun) {
       if (spec.direct() != null) {
         RecordsPool.createIfMissing(RecordsPool.NAME, context);
       }
-      plan.disks().stream().filter(VmReleases::isMoved).forEach(disk -> flatten(disk.from()));
+      plan.disks().stream().filter(VmReleases::isMoved).forEach(disk -> flatten(disk.from(), flattened));
     }
     // A block copy carries the bitmaps over, and a file that is moved keeps them.
-    Map<String, DiskView> before = new HashMap<>();
-    for (String disk :
-        engine.vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of())) {
-      before.put(disk, context.varve().disks().show(DiskAddress.parseDisk(disk)));
+    Map<String, BitmapWarnings> bitmaps = new HashMap<>();
+    for (String disk : engine.vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of())) {
+      bitmaps.put(disk, BitmapWarnings.of("the release leaves behind", List.of(context.varve().disks().show(DiskAddress.parseDisk(disk)))));
     }
     Relocation released = plan != null && dryRun ? plan : engine.release(spec, false);
-    List<DiskView> copied =
-        released.disks().stream()
-            .filter(disk -> !disk.blockCopy() && !isMoved(disk))
-            .flatMap(disk -> Stream.ofNullable(before.get(disk.from())))
-            .toList();
-    BitmapWarnings.of("the release leaves behind", copied).report(context);
+    released.disks().stream()
+        .filter(disk -> !disk.blockCopy() && !isMoved(disk))
+        .flatMap(disk -> Stream.ofNullable(bitmaps.get(disk.from())))
+        .forEach(warnings -> warnings.report(context));
     if (released.done()) {
       new HookCoverage(context).warnOfUnmatched();
     }
@@ -149,7 +161,7 @@ record VmReleases(
   }
 
   /// Deletes the snapshots of a disk, and merges its layers into one file.
-  private void flatten(String address) {
+  private void flatten(String address, List<String> deleted) {
     Varve varve = context.varve();
     DiskAddress disk = DiskAddress.parseDisk(address);
     // Each destination holds the base of its next transfer.
@@ -160,6 +172,7 @@ record VmReleases(
         varve.snapshots().list(disk).stream().map(each -> disk.at(each.name())).toList();
     if (!snapshots.isEmpty()) {
       varve.snapshots().delete(snapshots, Duration.ZERO);
+ deleted.add(address);
     }
     // This includes the merges that were postponed while the VM ran.
     if (varve.disks().show(disk).depth() > 1) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.ops.relocate.LostPools;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.relocate.AdoptVm;

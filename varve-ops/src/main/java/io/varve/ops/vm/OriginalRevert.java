@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import java.time.temporal.ChronoUnit;
+import java.time.Instant;
+import io.varve.engine.recovery.Restores;
+
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.recovery.RestoreVm;
@@ -146,12 +150,12 @@ final class OriginalRevert {
 
   RevertedVm run() throws IOException {
     Stopwatch time = Stopwatch.start();
-    VmRevertEffect effect = effect();
-    RestoredVm restored = restore(false);
+    Instant began = context.clock().instant().truncatedTo(ChronoUnit.SECONDS);
+ VmRevertEffect effect = effect(); RestoredVm restored = restore(false);
     boolean saved =
         restored.images().stream().anyMatch(each -> each.action() == ImageAction.OVERWRITE);
-    return new RevertedVm(
-        VmResults.of(context.varve().vms().show(vm.name()), context.varve()),
+    VmView reverted = context.varve().vms().show(vm.name());
+ return new RevertedVm(VmResults.of(reverted, context.varve()),
         List.of(),
         List.of(),
         effect,
@@ -160,9 +164,16 @@ final class OriginalRevert {
         Map.of(),
         List.of(),
         List.of(),
-        saved ? request.keepAs() : null,
+        saved ? keptAs(reverted, began) : null,
         time.micros(),
         restored.changes(),
         restored.images());
+  }
+
+  /// The name of the state that the revert has saved; null if it is not listed.
+  private @Nullable String keptAs(VmView reverted, Instant began) throws IOException {
+    return request.keepAs() != null ? request.keepAs() : new Timeline(context, reverted, null).result().states().stream()
+        .filter(each -> each.name().startsWith(Restores.Archive.SAVED_STATE) && !each.taken().isBefore(began))
+        .map(TimelineState::selector).findFirst().orElse(null);
   }
 }

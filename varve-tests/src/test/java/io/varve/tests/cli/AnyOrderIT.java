@@ -105,7 +105,7 @@ class AnyOrderIT {
       assertThat(settings(vm))
           .containsEntry("keep", "12h,7d")
           .containsEntry("to", "repo::usb")
-          .containsEntry("at", "02:00");
+          .containsEntry("quiesce", "yes");
       bed.assertNewestIsCurrent("usb", vm);
       vms.ok("vm revert %s@first --restart --yes".formatted(vm));
       MirrorBed.assertEqual(vms.contents(vm), before.get(vm));

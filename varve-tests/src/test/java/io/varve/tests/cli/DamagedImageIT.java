@@ -105,7 +105,7 @@ class DamagedImageIT {
     String owner = sh("stat -c %%u:%%g:%%a %s", image);
     byte[] damaged = Files.readAllBytes(image);
 
-    assertThat(vms.fails("vm snapshot web@bad")).contains(image + " is damaged", "--to-original");
+    assertThat(vms.fails("vm snapshot web@bad")).contains(image + " is damaged", "varve vm revert");
     assertThat(vms.ok(REVERT)).contains("replaced the damaged " + image);
 
     assertRestored(good);

@@ -117,8 +117,8 @@ class LeaveDisksIT {
           .startsWith("vm Windows-11: would delete only its mirrors");
       assertThat(varve.ok("vm", "show", domain).out())
           .containsOnlyOnce("@two")
-          .containsPattern("@one .*vm restore --to-original +other")
-          .containsPattern("@two .*vm revert --to-original +the mirrors, other");
+          .containsPattern("@one .*vm revert +other")
+          .containsPattern("@two .*vm revert +the mirrors, other");
       assertThat(varve.refused(2, "vm", "delete", domain).err())
           .contains("deletes 2 mirrors", "the domain and its disks stay");
     } finally {

@@ -105,8 +105,8 @@ class OriginalImagesIT {
     sh("qemu-img snapshot -c inside %s && qemu-img bitmap --add %<s tool", top);
     bed.edit("web", xml -> xml.replace("32768", "49152"));
     bed.virsh("start web --paused");
-    assertThat(bed.fails("vm revert web@good --yes")).contains("--to-original");
-    assertThat(bed.fails("vm restore other/web --replace --yes")).contains("--to-original");
+    assertThat(bed.fails("vm revert web@good --yes")).contains("--restart");
+    assertThat(bed.fails("vm restore other/web --replace --yes")).contains("--restart");
     assertThat(bed.fails(REVERT)).contains("is running");
     bed.virsh("managedsave web");
     assertThat(bed.fails("vm revert web@good --to-original")).contains(top.toString(), "--yes");
@@ -160,7 +160,7 @@ class OriginalImagesIT {
     List<byte[]> good = protect("--to other");
     bed.write("web");
     Files.delete(files.getFirst());
-    assertThat(bed.fails("vm snapshot web@x")).contains("--to-original");
+    assertThat(bed.fails("vm snapshot web@x")).contains("varve vm re");
     List<AttentionItem> problems = bed.problems();
     assertThat(problems).extracting(AttentionItem::code).containsExactly(FindingCode.DISK_DELETED);
     bed.host.follow(problems.getFirst().fix());

@@ -25,15 +25,13 @@ record BackupSuccession(Context context, DiskRow from, DiskRow to) {
         Stream.concat(Stream.of(from.id()), PredecessorRow.of(context, from).stream()).toList());
     GenerationRow.of(context, from)
         .ifPresent(row -> GenerationRow.raise(context, to, row.number(), row.copy()));
-    context
-        .read(tx -> ScheduleRunRow.last(tx, from))
-        .ifPresent(time ->
-            context.write(tx ->
-                ScheduleRunRow.ROWS.in(tx, to.pool()).put(new ScheduleRunRow(to.id(), time))));
-    for (ReplicationRow row : context.read(tx -> ReplicationRow.ofPool(tx, from.pool()))) {
-      if (row.disk().equals(from.id()) && continued.test(row.destination())) {
-        copy(row);
-      }
+    List<ReplicationRow> rows = context.read(tx -> ReplicationRow.ofPool(tx, from.pool())).stream()
+        .filter(row -> row.disk().equals(from.id()) && continued.test(row.destination())).toList();
+    rows.forEach(this::copy);
+    // Without a record of its last backup, the next one is due at once.
+    if (!rows.isEmpty()) {
+      context.read(tx -> ScheduleRunRow.last(tx, from))
+          .ifPresent(time -> context.write(tx -> ScheduleRunRow.ROWS.in(tx, to.pool()).put(new ScheduleRunRow(to.id(), time))));
     }
   }
 

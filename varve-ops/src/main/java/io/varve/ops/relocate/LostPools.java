@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.vm;
+package io.varve.ops.relocate;
 
 import io.varve.api.Permission;
 import io.varve.engine.model.RescanReport;
@@ -8,7 +8,6 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.machine.LibvirtDomains;
-import io.varve.ops.relocate.AdoptionPool;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,11 +15,11 @@ import java.util.Optional;
 
 /// Adds the pools that a domain runs from, and that its home does not have, as after a
 /// reinstallation.
-final class LostPools {
+public final class LostPools {
   private LostPools() {}
 
   /// @param name of a VM or a domain
-  static void addThoseOf(String name, OperationContext context) throws IOException {
+  public static void addThoseOf(String name, OperationContext context) throws IOException {
     VmDirectory directory = context.internals().vmDirectory();
     Optional<VmDirectory.Guest> guest =
         Names.isValid(name) ? directory.guest(name) : Optional.empty();
@@ -31,19 +30,22 @@ final class LostPools {
         guest
             .map(each -> List.of(each.address()))
             .orElseGet(() -> new LibvirtDomains(context).search(name));
-    for (String address : addresses) {
-      for (Path image :
+    for (String address : addresses) { addThoseAt(address, name, context); } }
+
+ /// @return false if there is none
+ public static boolean addThoseAt(String address, String name, OperationContext context) {
+ boolean added = false;
+ for (Path image :
           AdoptionPool.images(context.internals().mirrors().sources(address), List.of())) {
         Path root = context.internals().unknownPoolOf(image).orElse(null);
         if (root != null) {
           Authorization.require(context.caller(), Permission.ADMINISTER, "a new pool");
           RescanReport report = context.varve().pools().rescan(root);
           context.concerns(report.pool());
+ added = true;
           context.warn(
               "added pool %s in %s, which has the disks of %s"
                   .formatted(report.pool(), root, name));
         }
       }
-    }
-  }
-}
+    return added; } }
