@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.file;
 
-import java.util.Comparator;
-
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.ffi.Errno;
@@ -15,15 +13,12 @@ import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AtomicMoveNotSupportedException;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
 import java.util.stream.Stream;
 
 /// Tells a mounted drive from its empty mount point.
@@ -67,7 +62,9 @@ public final class MountPoints {
   }
 
   private static Optional<Path> innermost(List<Path> mounted, Path folder) {
-    return mounted.stream().filter(folder::startsWith).max(Comparator.comparing(Path::getNameCount));
+    return mounted.stream()
+        .filter(folder::startsWith)
+        .max(Comparator.comparing(Path::getNameCount));
   }
 
   /// Refuses to create a directory under an empty mount point of `/etc/fstab`.

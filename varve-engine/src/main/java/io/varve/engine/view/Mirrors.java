@@ -94,7 +94,6 @@ public interface Mirrors {
   ///
   /// @param vm its registered name, or null
   /// @param inPools a virtual pool has one of its disks
-
   /// @param manager the tool that appears to own it, such as `Vagrant`, or null
   /// @param formerUuids those of the last domains whose history it continues
   record Domain(

@@ -32,7 +32,6 @@ public final class HostRules {
   /// @param rule the [#version] that needs no more work for it, or null
   /// @param vm the id of its VM, if it has one
   /// @param ended the user has ended its protection
-
   /// @param applied the settings that it had afterwards, which show a change by another command,
   ///   such as `schedule set`; null during a change
   /// @param summary only in a record of 0.2.0, in place of `overrides` and `applied`

@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
 /// How the rule for all domains applies to one domain.
 ///
 /// @param domain its UUID
-
 /// @param ended the user has ended its protection, so the rule does not set it up again
 public record Membership(
     HostRules store, ProtectHost rule, String domain, Overrides overrides, boolean ended) {

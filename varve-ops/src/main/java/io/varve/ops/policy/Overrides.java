@@ -16,8 +16,8 @@ import java.util.stream.Stream;
 /// destinations add to the rule's, and any other setting replaces the rule's.
 ///
 /// A setting that could add but has no value in `added` replaces the rule's too. That is left by a
-/// restore that may not write to the rule's destinations, by `replica forget`, and by 0.4.0. The
-/// status reports it.
+/// restore that may not write to the rule's destinations, by `replica forget` or `--to none`, and
+/// by 0.4.0. The status reports it.
 ///
 /// @param added the VM's part of those that add
 public record Overrides(Set<Setting<?>> own, Policy added) {

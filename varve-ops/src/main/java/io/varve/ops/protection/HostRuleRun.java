@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.relocate.LostPools;
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
@@ -40,6 +39,7 @@ import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.RuleCoverage;
 import io.varve.ops.policy.Setting;
 import io.varve.ops.pool.RecordsPool;
+import io.varve.ops.relocate.LostPools;
 import io.varve.ops.repository.RepositoryArchive;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
@@ -417,8 +417,12 @@ public final class HostRuleRun {
   /// Registers a domain that has disks in a pool. Upkeep does not, because a clone or a restore may
   /// be about to.
   private Mirrors.Domain registered(Mirrors.Domain found) throws IOException {
- boolean added = !dryRun && !inUpkeep && found.vm() == null && LostPools.addThoseAt(found.address(), found.name(), context);
- Mirrors.Domain domain = added ? mirrors.domain(found.address()).orElse(found) : found;
+    boolean added =
+        !dryRun
+            && !inUpkeep
+            && found.vm() == null
+            && LostPools.addThoseAt(found.address(), found.name(), context);
+    Mirrors.Domain domain = added ? mirrors.domain(found.address()).orElse(found) : found;
     if (dryRun || inUpkeep || !PolicyResolver.UNREGISTERED.equals(coverage.obstacle(domain))) {
       return domain;
     }

@@ -119,9 +119,10 @@ final class PolicyChange {
       if (unset.contains(setting)) {
         overrides = overrides.without(setting);
       } else if (given.isSet(setting)) {
-        // A restore must not send a VM anywhere new.
+        // A restore must not send a VM anywhere new, and `none` stops what the rule would send.
+        boolean exact = isRestore || (setting == Setting.TO && values.isDefault(setting));
         overrides =
-            isRestore && !Overrides.covers(values, setting, rule)
+            exact && !Overrides.covers(values, setting, rule)
                 ? overrides.replacing(setting)
                 : overrides.with(setting, values);
       }

@@ -11,7 +11,6 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.text.Names;
@@ -93,31 +92,41 @@ record VmReleases(
     try {
       return release(vm, freeNames, flattened);
     } catch (IOException | VarveException e) {
-      flattened.forEach(disk -> context.warn("the snapshots of %s were deleted before its release failed".formatted(disk)));
+      flattened.forEach(disk ->
+          context.warn(
+              "the snapshots of %s were deleted before its release failed".formatted(disk)));
       throw e;
     }
   }
 
   /// @param flattened gets the disks whose snapshots are deleted
-  private RelocationReport release(String vm, boolean freeNames, List<String> flattened) throws IOException {
+  private RelocationReport release(String vm, boolean freeNames, List<String> flattened)
+      throws IOException {
     Internals engine = context.internals();
- if (!dryRun) {
- // The plan cannot be made beside an interrupted release.
- context.varve().vms().recover();
- }
- ReleaseSpec spec = new ReleaseSpec(vm, directory, deleteSnapshots, freeNames, direct(vm));
+    if (!dryRun) {
+      // The plan cannot be made beside an interrupted release.
+      context.varve().vms().recover();
+    }
+    ReleaseSpec spec = new ReleaseSpec(vm, directory, deleteSnapshots, freeNames, direct(vm));
     Relocation plan =
         dryRun || deleteSnapshots || spec.direct() != null ? engine.release(spec, true) : null;
     if (plan != null && !dryRun) {
       if (spec.direct() != null) {
         RecordsPool.createIfMissing(RecordsPool.NAME, context);
       }
-      plan.disks().stream().filter(VmReleases::isMoved).forEach(disk -> flatten(disk.from(), flattened));
+      plan.disks().stream()
+          .filter(VmReleases::isMoved)
+          .forEach(disk -> flatten(disk.from(), flattened));
     }
     // A block copy carries the bitmaps over, and a file that is moved keeps them.
     Map<String, BitmapWarnings> bitmaps = new HashMap<>();
-    for (String disk : engine.vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of())) {
-      bitmaps.put(disk, BitmapWarnings.of("the release leaves behind", List.of(context.varve().disks().show(DiskAddress.parseDisk(disk)))));
+    for (String disk :
+        engine.vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of())) {
+      bitmaps.put(
+          disk,
+          BitmapWarnings.of(
+              "the release leaves behind",
+              List.of(context.varve().disks().show(DiskAddress.parseDisk(disk)))));
     }
     Relocation released = plan != null && dryRun ? plan : engine.release(spec, false);
     released.disks().stream()
@@ -172,7 +181,7 @@ record VmReleases(
         varve.snapshots().list(disk).stream().map(each -> disk.at(each.name())).toList();
     if (!snapshots.isEmpty()) {
       varve.snapshots().delete(snapshots, Duration.ZERO);
- deleted.add(address);
+      deleted.add(address);
     }
     // This includes the merges that were postponed while the VM ran.
     if (varve.disks().show(disk).depth() > 1) {

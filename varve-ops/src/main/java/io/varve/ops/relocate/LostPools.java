@@ -30,22 +30,27 @@ public final class LostPools {
         guest
             .map(each -> List.of(each.address()))
             .orElseGet(() -> new LibvirtDomains(context).search(name));
-    for (String address : addresses) { addThoseAt(address, name, context); } }
+    for (String address : addresses) {
+      addThoseAt(address, name, context);
+    }
+  }
 
- /// @return false if there is none
- public static boolean addThoseAt(String address, String name, OperationContext context) {
- boolean added = false;
- for (Path image :
-          AdoptionPool.images(context.internals().mirrors().sources(address), List.of())) {
-        Path root = context.internals().unknownPoolOf(image).orElse(null);
-        if (root != null) {
-          Authorization.require(context.caller(), Permission.ADMINISTER, "a new pool");
-          RescanReport report = context.varve().pools().rescan(root);
-          context.concerns(report.pool());
- added = true;
-          context.warn(
-              "added pool %s in %s, which has the disks of %s"
-                  .formatted(report.pool(), root, name));
-        }
+  /// @return false if there is none
+  public static boolean addThoseAt(String address, String name, OperationContext context)
+      throws IOException {
+    boolean added = false;
+    for (Path image :
+        AdoptionPool.images(context.internals().mirrors().sources(address), List.of())) {
+      Path root = context.internals().unknownPoolOf(image).orElse(null);
+      if (root != null) {
+        Authorization.require(context.caller(), Permission.ADMINISTER, "a new pool");
+        RescanReport report = context.varve().pools().rescan(root);
+        context.concerns(report.pool());
+        added = true;
+        context.warn(
+            "added pool %s in %s, which has the disks of %s".formatted(report.pool(), root, name));
       }
-    return added; } }
+    }
+    return added;
+  }
+}

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.ops.relocate.LostPools;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.relocate.AdoptVm;
@@ -35,6 +34,7 @@ import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.relocate.AdoptionPool;
 import io.varve.ops.relocate.AdoptionSet;
+import io.varve.ops.relocate.LostPools;
 import io.varve.ops.relocate.RelocateHandlers;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -59,7 +59,6 @@ import org.jspecify.annotations.Nullable;
 /// The adoption of a VM that has disks in a pool is repeated, which completes an interrupted one.
 final class DomainAdoptions {
   /// @param domain `NAME` or `URI#NAME`
-
   /// @param image the first image outside the pools, if there is one
   /// @param exclude the devices that are not adopted
   /// @param outside the devices that stay outside the pools, without the stored exclusions

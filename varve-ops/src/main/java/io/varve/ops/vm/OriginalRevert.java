@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import java.time.temporal.ChronoUnit;
-import java.time.Instant;
-import io.varve.engine.recovery.Restores;
-
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.recovery.RestoreVm;
@@ -23,6 +19,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.text.Names;
 import io.varve.ops.OperationContext;
@@ -32,6 +29,8 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.Replacement;
 import io.varve.ops.recovery.RestoreHandlers;
 import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -151,11 +150,13 @@ final class OriginalRevert {
   RevertedVm run() throws IOException {
     Stopwatch time = Stopwatch.start();
     Instant began = context.clock().instant().truncatedTo(ChronoUnit.SECONDS);
- VmRevertEffect effect = effect(); RestoredVm restored = restore(false);
+    VmRevertEffect effect = effect();
+    RestoredVm restored = restore(false);
     boolean saved =
         restored.images().stream().anyMatch(each -> each.action() == ImageAction.OVERWRITE);
     VmView reverted = context.varve().vms().show(vm.name());
- return new RevertedVm(VmResults.of(reverted, context.varve()),
+    return new RevertedVm(
+        VmResults.of(reverted, context.varve()),
         List.of(),
         List.of(),
         effect,
@@ -172,8 +173,15 @@ final class OriginalRevert {
 
   /// The name of the state that the revert has saved; null if it is not listed.
   private @Nullable String keptAs(VmView reverted, Instant began) throws IOException {
-    return request.keepAs() != null ? request.keepAs() : new Timeline(context, reverted, null).result().states().stream()
-        .filter(each -> each.name().startsWith(Restores.Archive.SAVED_STATE) && !each.taken().isBefore(began))
-        .map(TimelineState::selector).findFirst().orElse(null);
+    return request.keepAs() != null
+        ? request.keepAs()
+        : new Timeline(context, reverted, null)
+            .result().states().stream()
+                .filter(each ->
+                    each.name().startsWith(Restores.Archive.SAVED_STATE)
+                        && !each.taken().isBefore(began))
+                .map(TimelineState::selector)
+                .findFirst()
+                .orElse(null);
   }
 }

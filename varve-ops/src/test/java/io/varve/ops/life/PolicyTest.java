@@ -88,10 +88,10 @@ final class PolicyTest {
     bed.define("late");
 
     HostRule rule = bed.rule();
-    assertThat(rule.covered()).extracting(VmPolicy::vm).containsExactly("web");
+    assertThat(rule.covered()).extracting(VmPolicy::vm).containsExactly("own", "web");
     assertThat(rule.pending()).containsExactly("late");
     assertThat(rule.excepted()).containsExactly("test-1");
-    assertThat(rule.skipped()).singleElement().asString().startsWith("own:");
+    assertThat(rule.skipped()).isEmpty();
     assertThat(rule.unmatched()).containsExactly("tset-*");
 
     bed.protect("own", Map.of("unset", List.of("all")));
@@ -243,7 +243,7 @@ final class PolicyTest {
     Map<String, Object> shorter = Map.of("keep", "3d", "destKeep", "2d");
 
     ProtectionReport plan =
-        bed.protect("web", Map.of("keep", "3d", "destKeep", "2d", "dryRun", true));
+        bed.rule(Map.of("keep", "3d", "destKeep", "2d", "dryRun", true)).vms().getFirst();
 
     assertThat(plan.retention())
         .extracting(RetentionEffect::destination, RetentionEffect::stored, RetentionEffect::deleted)
@@ -252,7 +252,7 @@ final class PolicyTest {
     assertThat(plan.retention().getLast().text()).contains("24 hours old");
     assertThat(plan.notes()).anyMatch(note -> note.contains("keep less than the VM"));
 
-    bed.protect("web", shorter);
+    bed.rule(shorter);
     bed.upkeep();
     assertThat(bed.ops.varve().snapshots().list(DiskAddress.parse("main/web"))).hasSize(3);
     assertThat(bed.ops.varve().snapshots().list(DiskAddress.parse("usb/web"))).hasSize(2);

@@ -124,8 +124,10 @@ class DirectAdoptionIT {
 
     vms.ok("vm restore repo::usb/web@direct --replace --restart --yes");
     MirrorBed.assertEqual(vms.contents("web"), direct);
-    String reverted = vms.ok("vm revert web@%s --restart --yes".formatted(fromPool)); MirrorBed.assertEqual(vms.contents("web"), inPool);
- vms.follow(reverted.strip() + " --yes", "to undo"); MirrorBed.assertEqual(vms.contents("web"), direct);
+    String reverted = vms.ok("vm revert web@%s --restart --yes".formatted(fromPool));
+    MirrorBed.assertEqual(vms.contents("web"), inPool);
+    vms.follow(reverted.strip() + " --yes", "to undo");
+    MirrorBed.assertEqual(vms.contents("web"), direct);
     assertThat(vms.files("web")).isEqualTo(files);
     assertThat(vms.isOff("web")).isFalse();
 
@@ -152,7 +154,8 @@ class DirectAdoptionIT {
   }
 
   @ParameterizedTest
-  @CsvSource({"switch, 1", "switch, 2", "delete, 2", "placement, 1"}) void aKilledReleaseIsRepeated(String step, int number) throws IOException {
+  @CsvSource({"switch, 1", "switch, 2", "delete, 2", "placement, 1"})
+  void aKilledReleaseIsRepeated(String step, int number) throws IOException {
     startProtected("web");
     String id = id("web");
     vms.ok("vm snapshot web@first --adopt");
@@ -183,10 +186,11 @@ class DirectAdoptionIT {
     Path out = outDirectory();
 
     vms.define(VirtInstall.BIOS, "rescue", MirrorBed.disk(vms.files("copy").getFirst(), "vda"));
- assertThat(vms.fails("vm release copy --delete-snapshots --yes --to " + out)).contains("rescue");
- assertThat(out).isEmptyDirectory();
- vms.virsh("undefine rescue");
- assertThat(vms.fails("vm release --all --delete-snapshots --to " + out)).contains("--yes");
+    assertThat(vms.fails("vm release copy --delete-snapshots --yes --to " + out))
+        .contains("rescue");
+    assertThat(out).isEmptyDirectory();
+    vms.virsh("undefine rescue");
+    assertThat(vms.fails("vm release --all --delete-snapshots --to " + out)).contains("--yes");
     String released = vms.ok("vm release --all --delete-snapshots --yes --to " + out);
 
     assertThat(released.substring(released.indexOf("vm web")))
@@ -222,7 +226,7 @@ class DirectAdoptionIT {
 
     bed.addRepository("usb");
     bed.protectAll();
- assertThat(vms.ok("disk list -H").contains("main/web")).isEqualTo(adopted);
+    assertThat(vms.ok("disk list -H").contains("main/web")).isEqualTo(adopted);
 
     assertBackupsContinue("web", id);
     vms.ok("vm restore repo::usb/web@%s --replace --restart --yes".formatted(oldest));

@@ -38,6 +38,8 @@ class VmRunsIT {
       assertThat(last(bed).vms().get(1).readBytes()).isEqualTo(8 << 20);
       assertThat(last(bed).vms().get(1).storedBytes()).isBetween(8L << 20, 9L << 20);
       vms.ok("vm protect mirrored --no-direct --to none");
+      assertThat(vms.fails("status")).contains("it lacks what the rule for all domains has");
+      vms.ok("vm protect --all --except mirrored --libvirt " + daemon.uri());
       assertThat(vms.ok("status"))
           .containsPattern(
               "^no problems found; 2 of \\d+ VMs backed up \\(2 only to the same file system\\), 1"

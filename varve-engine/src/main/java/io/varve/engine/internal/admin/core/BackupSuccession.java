@@ -25,13 +25,18 @@ record BackupSuccession(Context context, DiskRow from, DiskRow to) {
         Stream.concat(Stream.of(from.id()), PredecessorRow.of(context, from).stream()).toList());
     GenerationRow.of(context, from)
         .ifPresent(row -> GenerationRow.raise(context, to, row.number(), row.copy()));
-    List<ReplicationRow> rows = context.read(tx -> ReplicationRow.ofPool(tx, from.pool())).stream()
-        .filter(row -> row.disk().equals(from.id()) && continued.test(row.destination())).toList();
+    List<ReplicationRow> rows =
+        context.read(tx -> ReplicationRow.ofPool(tx, from.pool())).stream()
+            .filter(row -> row.disk().equals(from.id()) && continued.test(row.destination()))
+            .toList();
     rows.forEach(this::copy);
     // Without a record of its last backup, the next one is due at once.
     if (!rows.isEmpty()) {
-      context.read(tx -> ScheduleRunRow.last(tx, from))
-          .ifPresent(time -> context.write(tx -> ScheduleRunRow.ROWS.in(tx, to.pool()).put(new ScheduleRunRow(to.id(), time))));
+      context
+          .read(tx -> ScheduleRunRow.last(tx, from))
+          .ifPresent(time ->
+              context.write(tx ->
+                  ScheduleRunRow.ROWS.in(tx, to.pool()).put(new ScheduleRunRow(to.id(), time))));
     }
   }
 

@@ -48,7 +48,7 @@ record ReleaseEnd(DirectRecords records, VmDisks vmDisks, ReleaseSpec spec) {
   void check(Collection<ResolvedDisk> disks) throws IOException {
     for (ResolvedDisk disk : spec.deleteDisks() ? disks : List.<ResolvedDisk>of()) {
       records.mirrors().disks().requireDeletableWithVm(disk);
- records.mirrors().disks().deleteDisk().requireNoOtherReaders(disk);
+      records.mirrors().disks().deleteDisk().requireNoOtherReaders(disk);
       for (String other : new VmMembership(context()).vmsOf(disk.disk().id())) {
         if (!other.equals(spec.vm())) {
           throw new RefusedException(

@@ -185,9 +185,12 @@ final class VmRelease {
           ProblemCode.FILE_NOT_FOUND, "there is no directory " + directory, "Create it first.");
     }
     if (!Files.isWritable(directory)) {
- throw new RefusedException(ProblemCode.NOT_ALLOWED_HERE, "no file can be created in " + directory, "Choose another directory with --to.");
- }
- imageFiles.requireOutside(directory);
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "no file can be created in " + directory,
+          "Choose another directory with --to.");
+    }
+    imageFiles.requireOutside(directory);
   }
 
   private Path fileOf(ResolvedDisk found, VmDisk device) {
