@@ -72,25 +72,30 @@ final class AdoptOption {
 
   /// Asks a person whether to adopt a VM whose snapshot would otherwise be a backup.
   void offerInsteadOfBackup(Session session, String vm, List<String> exclude) throws IOException {
-    if (given || !session.mayAsk()) {
+    if (given || !session.mayAsk() || !isDirect(session, vm)) {
       return;
     }
     try {
-      if (Boolean.TRUE.equals(session.call(VmOperations.SHOW, new VmRequest(vm)).vm().direct())) {
-        List<DomainAdoption> plans =
-            session.call(
-                VmOperations.PREVIEW_ADOPTIONS,
-                new PreviewAdoptions(List.of(vm), exclude.isEmpty() ? null : exclude));
-        shown = true;
-        given =
-            !plans.isEmpty()
-                && session.agrees(
-                    offer(session, plans), "Adopt it? Otherwise the snapshot is a backup.");
-      }
+      List<DomainAdoption> plans =
+          session.call(
+              VmOperations.PREVIEW_ADOPTIONS,
+              new PreviewAdoptions(List.of(vm), exclude.isEmpty() ? null : exclude));
+      shown = true;
+      given =
+          !plans.isEmpty()
+              && session.agrees(
+                  offer(session, plans), "Adopt it? Otherwise the snapshot is a backup.");
     } catch (ApiException e) {
-      if (!e.is("vm-not-found")) {
-        session.note("no adoption is offered: " + e.problem().detail());
-      }
+      session.note("no adoption is offered: " + e.problem().detail());
+    }
+  }
+
+  private static boolean isDirect(Session session, String vm) {
+    try {
+      return Boolean.TRUE.equals(session.call(VmOperations.SHOW, new VmRequest(vm)).vm().direct());
+    } catch (ApiException _) {
+      // It is a domain's address, or the snapshot reports the same cause.
+      return false;
     }
   }
 

@@ -265,7 +265,7 @@ final class RestoredOriginsTest {
   }
 
   @Test
-  void neitherACopyNorAVmWhoseProtectionHasEndedGetsSettings() throws IOException {
+  void theRuleCoversACopyButNotAVmWhoseProtectionHasEnded() throws IOException {
     bed.host.rule(Map.of("keep", "7d", "to", List.of(SAFE)));
     Map<String, String> copy =
         Map.of(
@@ -276,7 +276,7 @@ final class RestoredOriginsTest {
     restore(true);
     bed.host.upkeep();
 
-    assertThat(schedules()).isEmpty();
+    assertThat(schedules()).singleElement().asString().contains("subject=VM b,");
   }
 
   @Test

@@ -56,7 +56,7 @@ final class SettingSurvivalTest {
     List<String> both = List.of("repo::other", SAFE);
     return switch (name) {
       case DISKS -> new Sample("leaveDisks", true, List.of("in-place"), true);
-      case KEEP -> new Sample("keep", "3d,2w");
+      case KEEP -> new Sample("keep", "9d,2w");
       case AT -> new Sample("at", "02:30");
       case QUIESCE -> new Sample("quiesce", true, yes, false);
       case TO -> new Sample("to", both, both, false);

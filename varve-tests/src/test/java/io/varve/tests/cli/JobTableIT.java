@@ -120,11 +120,16 @@ class JobTableIT {
     String cell =
         cells(manual, job.title).get(cells(manual, "Job").indexOf(scenario.setUp().title));
     State state = scenario.state();
+    boolean inPlace =
+        EnumSet.of(JobScenario.SetUp.DIRECT, JobScenario.SetUp.IN_PLACE).contains(scenario.setUp());
     return switch (cell) {
       case "yes" -> Result.WORKS;
 
       case "no" -> Result.UNSUPPORTED;
-      case "off, or `--restart`" -> state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;
+      case "off, or `--restart`" ->
+          state == State.OFF || (state == State.SAVED && inPlace)
+              ? Result.WORKS
+              : Result.AFTER_ADVICE;
       case "if not running", "if running, needs `--memory`", "`--full`, if not running" ->
           state == State.RUNNING ? Result.AFTER_ADVICE : Result.WORKS;
       default -> throw new AssertionError("the manual's table has the unknown cell: " + cell);

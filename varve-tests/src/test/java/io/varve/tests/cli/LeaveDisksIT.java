@@ -71,10 +71,8 @@ class LeaveDisksIT {
     }
     for (String command :
         List.of(
-            "vm revert web@second --restart --yes",
             "vm snapshot web@x --memory",
             "vm define web",
-            "vm restore other/web --replace",
             "vm delete web --undefine --yes",
             "vm release web --to " + bed.host.folder)) {
       assertThat(bed.fails(command)).contains("keeps its own disks");
@@ -199,7 +197,7 @@ class LeaveDisksIT {
     bed.host.vm("pooled");
     bed.define(VirtInstall.BIOS, "netboot", "");
     bed.protect("own", "--to other");
-    bed.ok("vm restore other/own --pool p --as drill --libvirt " + daemon.uri());
+    bed.ok("vm restore other/own --pool p --as copy --libvirt " + daemon.uri());
     String all = "vm protect --all --libvirt " + daemon.uri();
     for (String wrong :
         List.of("", "--keep 24h --at 02:00", "--keep 7d --at 25:00", "--keep 7d --to nowhere")) {
@@ -212,8 +210,8 @@ class LeaveDisksIT {
             "vm pooled: protected",
             "gone: transient",
             "vm netboot: protected",
-            "drill: a restored copy or a test",
-            "own: has its own",
+            "vm copy: protected",
+            "vm own: protected",
             "test-1: excepted");
     bed.define("late");
     assertThat(bed.ok("upkeep")).contains("now protected", "p/late: sent");

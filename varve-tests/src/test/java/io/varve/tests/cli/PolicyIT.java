@@ -76,13 +76,13 @@ class PolicyIT {
     String all = "vm protect --all --libvirt " + daemon.uri();
     follow(bed.fails(all + " --pool p --keep 7d --at 02:00 --to other --except tset-*"));
 
-    assertThat(bed.ok("vm protect db --show -H")).contains("disks\tin-place", "keep\t2d\tvm");
+    assertThat(bed.ok("vm protect db --show -H")).contains("disks\tin-place", "keep\t7d\tvm");
     assertThat(bed.ok("vm protect web --show -H"))
         .contains("disks\tin-place\trule", "to\tother\trule");
     assertThat(bed.ok(all + " --unset at"))
         .contains("at: 02:00 -> 00:00", "'tset-*' matches no domain");
     assertThat(bed.ok(all + " --show"))
-        .contains("covered web, with its own exclude vdb", "skipped db");
+        .contains("covered web, with its own exclude vdb", "covered db");
     bed.define(VirtInstall.BIOS, "tset-1", disk("tset-1", "vda"));
     assertThat(bed.ok("status"))
         .contains("excepted: ", "tset-1")

@@ -66,11 +66,10 @@ class VmRunsIT {
       assertThat(vms.fails("backup now")).contains("! lost: ");
       assertThat(last(bed).vms())
           .extracting(vm -> vm.name() + " " + vm.state().hasSucceeded())
-          .containsExactly(
-              "adopted true", "direct true", "lost false", "mirrored true", "new true");
+          .containsExactly("adopted true", "direct true", "lost false", "new true");
       bed.assertNewestIsCurrent("usb", "direct");
       bed.assertNewestIsCurrent("usb", "new");
-      assertThat(vms.ok("vm show mirrored")).contains("manual-");
+      assertThat(vms.ok("vm show adopted")).contains("copy-");
       assertThat(vms.ok("audit --limit 1")).contains("backUpHost", "failed");
       assertThat(Files.readString(bed.host.hookLog)).contains("VM lost");
     }

@@ -173,10 +173,7 @@ class ReleasedDomainsIT {
     // The rule still tells the settings that it has made from those of the administrator.
     assertThat(host.ok("vm protect --all --keep 2d --libvirt " + libvirt.uri()).out())
         .contains(
-            "vm blog: protected",
-            "vm web: protected",
-            "mail: has its own settings",
-            "test-1: excepted")
+            "vm blog: protected", "vm web: protected", "vm mail: protected", "test-1: excepted")
         .containsOnlyOnce("vm blog: protected")
         .containsOnlyOnce("no systemd timer");
   }
