@@ -29,7 +29,7 @@ class RolesTest extends ApiTest {
   private static final Set<String> ADMIN =
       words(
           """
-          adoptVm releaseVm serveVm setDisk protectVm unprotectVm protectHost unprotectHost listDomains backUpHost
+          adoptVm releaseVm releaseVms serveVm setDisk protectVm unprotectVm protectHost unprotectHost listDomains backUpHost
           showPolicy listHostRules previewAdoptions
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
