@@ -7,7 +7,6 @@ import io.varve.api.relocate.ReleaseVms;
 import io.varve.api.relocate.ReleasedVms;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.RelocationReport;
-import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -84,7 +83,6 @@ final class VmRelease extends Action {
       if (each.problem().cure() != null) {
         session.note("  cure: " + each.problem().cure());
       }
-      session.exitWith(ExitCode.ERROR);
     }
   }
 

@@ -5,10 +5,12 @@ import io.varve.api.Permission;
 import io.varve.engine.model.RescanReport;
 import io.varve.engine.text.Names;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmBackup;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.machine.LibvirtDomains;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -38,9 +40,13 @@ public final class LostPools {
   /// @return false if there is none
   public static boolean addThoseAt(String address, String name, OperationContext context)
       throws IOException {
+    // Another step reports an image that is missing.
+    List<VmBackup.Source> existing =
+        context.internals().mirrors().sources(address).stream()
+            .filter(each -> Files.exists(Path.of(each.description())))
+            .toList();
     boolean added = false;
-    for (Path image :
-        AdoptionPool.images(context.internals().mirrors().sources(address), List.of())) {
+    for (Path image : AdoptionPool.images(existing, List.of())) {
       Path root = context.internals().unknownPoolOf(image).orElse(null);
       if (root != null) {
         Authorization.require(context.caller(), Permission.ADMINISTER, "a new pool");

@@ -188,6 +188,8 @@ class DirectAdoptionIT {
     vms.define(VirtInstall.BIOS, "rescue", MirrorBed.disk(vms.files("copy").getFirst(), "vda"));
     assertThat(vms.fails("vm release copy --delete-snapshots --yes --to " + out))
         .contains("rescue");
+    assertThat(vms.fails("vm release --all --delete-snapshots -n --to " + out))
+        .contains("vm copy: not released");
     assertThat(out).isEmptyDirectory();
     vms.virsh("undefine rescue");
     assertThat(vms.fails("vm release --all --delete-snapshots --to " + out)).contains("--yes");
