@@ -106,6 +106,7 @@ class OutcomesTest {
             "TimelineText",
             "UpkeepAction",
             "VmProtect",
+            "VmRelease",
             "VmRestoreAll");
   }
 }

@@ -7,6 +7,7 @@ import io.varve.api.relocate.ReleaseVms;
 import io.varve.api.relocate.ReleasedVms;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.RelocationReport;
+import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -83,6 +84,9 @@ final class VmRelease extends Action {
       if (each.problem().cure() != null) {
         session.note("  cure: " + each.problem().cure());
       }
+    }
+    if (dryRun && !result.failed().isEmpty()) {
+      session.exitWith(ExitCode.ERROR);
     }
   }
 

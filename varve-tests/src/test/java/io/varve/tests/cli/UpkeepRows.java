@@ -66,7 +66,9 @@ final class UpkeepRows {
                   bed -> {
                     bed.pool("vault");
                     bed.vm("web");
-                    bed.ok("vm protect --all --keep 7d --to vault --libvirt " + bed.daemon.uri());
+                    bed.ok(
+                        "vm protect --all --pool p --keep 7d --to vault --libvirt "
+                            + bed.daemon.uri());
                     bed.vm("later");
                   },
                   RUN,

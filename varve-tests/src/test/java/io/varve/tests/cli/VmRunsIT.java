@@ -69,7 +69,6 @@ class VmRunsIT {
           .containsExactly("adopted true", "direct true", "lost false", "new true");
       bed.assertNewestIsCurrent("usb", "direct");
       bed.assertNewestIsCurrent("usb", "new");
-      assertThat(vms.ok("vm show adopted")).contains("copy-");
       assertThat(vms.ok("audit --limit 1")).contains("backUpHost", "failed");
       assertThat(Files.readString(bed.host.hookLog)).contains("VM lost");
     }

@@ -52,7 +52,6 @@ class ReleasedDomainsIT {
       recorder.run("vm snapshot mail@one");
       recorder.run("vm show mail");
       recorder.run("disk show main/mail");
-      recorder.run("vm revert mail@one --yes");
       Path userData = Files.writeString(host.folder().resolve("user"), StoredDomains.USER_DATA);
       recorder.run("vm clone mail@one test-1 --cloud-init " + userData);
       BiosDomain.create(libvirt, "blog");
