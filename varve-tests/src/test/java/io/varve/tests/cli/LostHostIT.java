@@ -107,7 +107,7 @@ class LostHostIT {
       for (String vm : List.of("template", "db")) {
         ok(cli, "vm protect " + vm + " --unset all");
       }
-      ok(cli, "vm protect db --keep 3d --dest-keep 12m");
+      ok(cli, "vm protect db --keep 9d --dest-keep 12m");
       // Neither changes a disk, so no new snapshot carries them.
       old.virsh("autostart", "db").ok();
       old.virsh("start", "app1", "--paused").ok();
@@ -288,7 +288,7 @@ class LostHostIT {
         .contains("192.0.2.7")
         .doesNotContain("tftp", "trusted");
     assertThat((double) usedBytes(pool) / lostBytes).isLessThan(1.1);
-    assertThat(policy(varve, "db")).contains("keep\t3d\tvm");
+    assertThat(policy(varve, "db")).contains("keep\t9d\tvm");
     assertThat(policy(varve, "app1")).contains("keep\t7d\trule");
     assertThat(restored.hooks())
         .containsExactly(
