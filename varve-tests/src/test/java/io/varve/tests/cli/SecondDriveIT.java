@@ -57,7 +57,7 @@ class SecondDriveIT {
     ok(varve, "pool create second " + pool);
     assertThat(ok(varve, "vm protect --all --pool second --keep 7d --libvirt " + libvirt.uri()))
         .doesNotContain("lost with");
-    ok(varve, "vm protect db --keep 3d");
+    ok(varve, "vm protect db --keep 9d");
     ok(varve, "upkeep");
     assertThat(redundancy(varve, "shop")).isEqualTo(new Redundancy(true, List.of()));
     assertThat(ok(varve, "status")).doesNotContain("lost with");
@@ -133,7 +133,7 @@ class SecondDriveIT {
 
     assertThat(libvirt.virsh("list --name --state-running").ok().out().strip()).isEqualTo("shop");
     assertThat(libvirt.virsh("list --name --all --autostart").ok().out().strip()).isEqualTo("db");
-    assertThat(ok(varve, "vm protect db --show -H")).contains("keep\t3d\tvm");
+    assertThat(ok(varve, "vm protect db --show -H")).contains("keep\t9d\tvm");
     for (String vm : List.of("shop", "db")) {
       Path image = images.resolve(vm + ".raw");
       assertThat(libvirt.virsh("domblklist", vm).ok().out()).contains(image.toString());
