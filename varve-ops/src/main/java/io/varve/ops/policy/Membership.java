@@ -45,7 +45,8 @@ public record Membership(
     }
     Policy actual = records.policy(SettingOrigin.VM);
     if ((records.schedule() == null && !records.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty())
-        || (member != null && member.ended())
+        // A restore reserves a domain as ended, without overrides.
+        || (member != null && member.ended() && !member.overrides().own().isEmpty())
         || (member != null
             && member.summary() != null
             && !member.summary().equals(summary(records)))) {
