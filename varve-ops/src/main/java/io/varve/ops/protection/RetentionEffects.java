@@ -15,7 +15,6 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
-import io.varve.ops.peer.Destinations;
 import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.RetentionTimeline;
@@ -85,7 +84,7 @@ final class RetentionEffects {
         if (to.isLocalPool()) {
           ownOfReplicas(to);
         } else if (to.isRepository() && (isNew || newKeep)) {
-          ownOfRepository(to);
+          ownOfRepository(to, destinations.size() == 1);
         }
       }
     }
@@ -189,15 +188,17 @@ final class RetentionEffects {
                     .formatted(each.subject().argument(), each.keep().union(keep))));
   }
 
-  private void ownOfRepository(Destination to) {
+  /// @param only otherwise the advice would change other destinations too, so it starts as a dry
+  ///   run
+  private void ownOfRepository(Destination to, boolean only) {
     try {
       Keep own = StoredBackups.read(gate, to, null).recorded();
       if (own != null && isLess(own, keep)) {
         warn(
             to,
             own,
-            "varve backup create vm:%s %s --keep %s"
-                .formatted(plan.vm(), Destinations.repository(to), own.union(keep)));
+            "varve vm protect %s --dest-keep %s%s"
+                .formatted(plan.vm(), own.union(keep), only ? "" : " --dry-run"));
       }
     } catch (CancelledException e) {
       throw e;

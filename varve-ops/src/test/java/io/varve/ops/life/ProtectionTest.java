@@ -274,7 +274,7 @@ class ProtectionTest {
     protect("7d", "repo::safe");
 
     assertThat(protect("30d").notes())
-        .anyMatch(note -> note.endsWith("varve backup create vm:shop safe --keep 30d"));
+        .anyMatch(note -> note.contains("varve vm protect shop --dest-keep 30d"));
   }
 
   @Test

@@ -135,6 +135,20 @@ class DirectAdoptionIT {
     assertBackupsContinue("web", id);
   }
 
+  @Test
+  void theAdviceToExtendARetentionKeepsNamedBackups() throws IOException {
+    startProtected("web");
+    vms.write("web");
+    vms.ok("vm snapshot web@named");
+    vms.write("web");
+    vms.ok("vm snapshot web@first --adopt");
+
+    vms.follow(vms.ok("vm protect web --keep 12h"), "to extend that");
+
+    assertThat(bed.names("usb", "web")).contains("named");
+    assertThat(vms.ok("vm protect web --show -H")).contains("dest-keep\t12h,7d");
+  }
+
   @ParameterizedTest
   @CsvSource({"record, 1, true", "record, 2, false", "placement, 1, true", "placement, 1, false"})
   void aKilledAdoptionIsRepeatedOrCompletedByUpkeep(String step, int number, boolean repeated)
