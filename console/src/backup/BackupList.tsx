@@ -16,6 +16,7 @@ import { BackupFiles } from "./BackupFiles";
 import {
   type Backup,
   DeleteBackupDialog,
+  HoldBackupDialog,
   RestoreBackupDialog,
   TestBackupDialog,
 } from "./backupDialogs";
@@ -37,7 +38,7 @@ function Missing({ backup: { missingDisks } }: { backup: Backup }) {
 
 function BackupRow(props: { repository: string; backup: Backup }) {
   const [, change] = useUrlState();
-  const { id, snapshot, taken, sizeBytes, disks } = props.backup;
+  const { id, snapshot, taken, sizeBytes, disks, keptAs, hold } = props.backup;
   return (
     <li>
       <div className="grow">
@@ -45,6 +46,8 @@ function BackupRow(props: { repository: string; backup: Backup }) {
         <div className="muted small">
           {snapshot} · {count(disks.length, "disk")}, <Bytes value={sizeBytes} /> · ID{" "}
           {id.slice(0, 8)}
+          {keptAs.length > 0 && ` · kept as ${keptAs.join(", ")}`}
+          {hold && ` (${hold})`}
         </div>
       </div>
       <Group gap="xs">
@@ -57,6 +60,9 @@ function BackupRow(props: { repository: string; backup: Backup }) {
         <ActionMenu label={`More actions for ${address(props.backup)}`}>
           <ActionItem needs="admin" dialog={<TestBackupDialog {...props} />}>
             Test boot
+          </ActionItem>
+          <ActionItem needs="admin" dialog={<HoldBackupDialog {...props} />}>
+            {typeof hold === "string" ? "Release" : "Hold"}
           </ActionItem>
           <ActionItem needs="admin" destructive dialog={<DeleteBackupDialog {...props} />}>
             Delete

@@ -201,6 +201,42 @@ export function TestBackupDialog({ repository, backup }: Props) {
   );
 }
 
+/** Places a hold, or releases the one that the backup has. */
+export function HoldBackupDialog({ repository, backup }: Props) {
+  const label = `${backup.name}@${backup.snapshot}`;
+  const held = typeof backup.hold === "string";
+  const [reason, reasonInput] = useText();
+  async function run() {
+    const route = "/repositories/{repository}/backups/{name}/{snapshot}/hold";
+    const params = { path: { repository, name: backup.name, snapshot: backup.id } };
+    const { warnings } = await result(
+      held ? api.DELETE(route, { params }) : api.PUT(route, { params, body: { reason } }),
+    );
+    return { text: `The backup ${label} is ${held ? "no longer held" : "held"}.`, warnings };
+  }
+  const verb = held ? "Release" : "Hold";
+  return (
+    <ActionDialog
+      title={`${verb} the backup ${label}`}
+      submitLabel={verb}
+      command={command(
+        `backup ${verb.toLowerCase()}`,
+        repository,
+        `${backup.name}@${shortId(backup)}`,
+        option("--reason", reason),
+      )}
+      run={run}
+    >
+      <div>
+        {held
+          ? "Its retention applies again, so the next backup may delete it."
+          : "It cannot expire or be deleted until you release it."}
+      </div>
+      {!held && <TextInput label="Reason" name="reason" {...reasonInput} />}
+    </ActionDialog>
+  );
+}
+
 export function DeleteBackupDialog({ repository, backup }: Props) {
   const label = `${backup.name}@${backup.snapshot}`;
   async function run() {

@@ -31,6 +31,12 @@ export function retention(keep: string): string {
     .join(", ");
 }
 
+/** The retention of a VM's own states. With direct backups, those are its backups. */
+export const ownRetention = (
+  { keep, destKeep }: { keep?: string | null; destKeep?: string | null },
+  direct: boolean,
+) => keep && `keeps ${retention((direct && destKeep) || keep)}`;
+
 /** What follows "every": `1w` becomes "week". `m` stays, because it is a minute in some settings. */
 export function interval(every: string): string {
   const step = period(every);

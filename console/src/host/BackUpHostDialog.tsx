@@ -32,7 +32,7 @@ import { type Setup, setupQuery } from "./setup";
 import { useStorage } from "./storage";
 
 const TITLE = "Back up this host";
-const RETENTIONS = ["7d", "7d,4w", "7d,4w,12m"].map((value) => ({
+const RETENTIONS = ["7d", "7d,4w", "7d,4w,12mo"].map((value) => ({
   value,
   label: retention(value),
 }));
@@ -42,15 +42,13 @@ const OPTIONAL_AGENT = { description: "Applies to the guests that run the QEMU g
 /** The settings that most hosts leave alone, and their fields. */
 function useRareSettings(
   stored: Settings,
-  keep: string,
   added: Pick<Settings, "to" | "away" | "direct">,
 ) {
   const [except, exceptInput] = useText(stored.except.join(" "));
   const [checked, setChecked] = useState<string[]>();
   const kept = stored.to.filter((each) => checked?.includes(each) ?? true);
   const to = [...new Set([...kept, ...added.to])];
-  const followsKeep = stored.to.length === 0 || stored.destKeep === stored.keep;
-  const [destKeep, destKeepInput] = useText(followsKeep ? keep : stored.destKeep);
+  const [destKeep, destKeepInput] = useText(stored.destKeep);
   const [away, awayInput] = useText([...stored.away, ...added.away].join(" "));
   const [testBoot, testBootField] = useChoice({
     label: "Boot test",
@@ -86,7 +84,7 @@ function useRareSettings(
             label="History at the destinations"
             name="destKeep"
             description="Such as 30d,12mo, or all."
-            placeholder="Each has its own retention"
+            placeholder="At least the backups to keep"
             {...destKeepInput}
           />
           <TextInput {...AWAY} {...awayInput} />
@@ -133,7 +131,7 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
   const isHourly = /\d(h|min)\b/.test(keep);
   const [at, atInput] = useText(rule ? stored.at : "02:00");
   const alerts = useAlerts(setup.hooks);
-  const [rare, rareFields] = useRareSettings(stored, keep, storage);
+  const [rare, rareFields] = useRareSettings(stored, storage);
   const { direct } = storage;
   const wanted = { pool: storage.pool, direct, keep, at: isHourly ? "" : at, ...rare };
   const [wantsFree, freeInput] = useFlag();

@@ -9,7 +9,7 @@ import { isActive, operationsQuery } from "../api/operations";
 import { schedulesQuery } from "../api/queries";
 import { findingTitle } from "../format/finding";
 import { place } from "../format/place";
-import { interval, retention } from "../format/policy";
+import { interval, ownRetention, retention } from "../format/policy";
 import { count } from "../format/units";
 import { DriveRows, isAway } from "../overview/Drives";
 import { domainRows, rowKey, rowName } from "../overview/rows";
@@ -164,7 +164,7 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
         </Part>
         <Part
           label="Stored in"
-          setting={`keeps ${retention(keep)}${destKeep && destKeep !== keep ? `; destinations keep ${retention(destKeep)}` : ""}`}
+          setting={`${ownRetention({ keep, destKeep }, direct)}${!direct && destKeep && destKeep !== keep ? `; destinations keep ${retention(destKeep)}` : ""}`}
         >
           {[...pools.map((each) => `pool ${each}`), ...to.map(place)].join(", ")}
         </Part>

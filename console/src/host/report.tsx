@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Stack } from "@mantine/core";
 import type { Schemas } from "../api/client";
-import { ProtectionPlan, protectionNotice } from "../protection/report";
+import { deletesHistory, ProtectionPlan, protectionNotice } from "../protection/report";
 import { Details } from "../ui/Details";
 import { Note, Warnings } from "../ui/states";
 
@@ -11,7 +11,7 @@ const names = (reports: Report["vms"]) => reports.map(({ vm }) => vm).join(", ")
 
 /** The names of the VMs that lose history, or an empty string. */
 export const thinnedVms = ({ vms }: Report) =>
-  names(vms.filter(({ retention }) => retention.some(({ deleted }) => deleted !== 0)));
+  names(vms.filter(({ retention }) => retention.some(deletesHistory)));
 
 const failures = ({ vms, ended }: Report) =>
   [...vms, ...ended].flatMap((each) =>

@@ -3,7 +3,7 @@ import { Checkbox, Table } from "@mantine/core";
 import { Link } from "wouter";
 import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
-import { interval, retention } from "../format/policy";
+import { interval, ownRetention } from "../format/policy";
 import { BootTestTag } from "../protection/BootTests";
 import { Destinations } from "../protection/Destinations";
 import { FirstSnapshotDialog } from "../relocate/FirstSnapshotDialog";
@@ -88,7 +88,7 @@ export function SubjectRow({ row, copies, trouble, selected, onSelect }: Props) 
         ) : (
           <span className="muted">none</span>
         )}
-        {protection.keep && <div className="muted small">keeps {retention(protection.keep)}</div>}
+        {protection.keep && <div className="muted small">{ownRetention(protection, row.snapshots === 0 && !!row.newestSnapshot)}</div>}
       </Table.Td>
       <Table.Td className="wide-only">{destinations}</Table.Td>
       <Table.Td className="wide-only">

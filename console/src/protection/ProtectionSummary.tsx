@@ -4,7 +4,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import type { Schemas } from "../api/client";
 import { place } from "../format/place";
-import { interval, retention } from "../format/policy";
+import { interval, ownRetention, retention } from "../format/policy";
 import { exposure } from "../overview/rows";
 import { Time } from "../ui/page";
 import { Note } from "../ui/states";
@@ -41,7 +41,7 @@ export function ProtectionSummary({
       <dl className="summary">
         <Part
           label={direct ? "Last backup" : "Last snapshot"}
-          setting={protection.keep && `keeps ${retention(protection.keep)}`}
+          setting={ownRetention(protection, direct)}
         >
           {newestSnapshot && <Time value={newestSnapshot.created} />}
         </Part>

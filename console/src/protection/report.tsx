@@ -25,9 +25,12 @@ const PARTS: Record<Schemas["ProtectionPart"], string> = {
 const partName = ({ part, destination }: Schemas["ProtectionStep"]) =>
   repositoryOf(destination ?? "") ? "Backup" : PARTS[part];
 
+export const deletesHistory = ({ deleted, deletedSoon }: Schemas["RetentionEffect"]) =>
+  deleted !== 0 || deletedSoon > 0;
+
 export function ProtectionPlan({ report }: { report: Report }) {
   const { steps, notes, authorizedKeys, retention, warnings = [] } = report;
-  const deletes = retention.some(({ deleted }) => deleted !== 0);
+  const deletes = retention.some(deletesHistory);
   return (
     <Stack gap="xs">
       {deletes && <Note tone="warn">This plan deletes history, which cannot be undone.</Note>}

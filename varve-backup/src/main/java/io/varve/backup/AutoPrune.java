@@ -39,6 +39,12 @@ public record AutoPrune(
     return ResticProcess.program(variables) != null;
   }
 
+  /// Why the installed restic cannot open a repository; null if it can, or if there is none.
+  public static @Nullable String resticProblem(Map<String, String> variables) throws IOException {
+    Path program = ResticProcess.program(variables);
+    return program == null ? null : ResticProcess.incompatibility(program);
+  }
+
   /// A prune would delete what a damaged or lost backup could still be recovered from.
   public static boolean isUndamaged(Repositories home, Repositories.Entry entry)
       throws IOException {
@@ -47,7 +53,7 @@ public record AutoPrune(
 
   /// Contacts the repository only if a prune may be due. It records why one had to wait.
   ///
-  /// @return the bytes that were freed; null if restic did not run
+  /// @return the bytes that were deleted, which [OldVersions] may keep; null if restic did not run
   public @Nullable Long runIfDue() throws IOException {
     if (!entry.settings().autoPrune() || isAbsent() || !isUndamaged(home, entry)) {
       return null;

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import io.varve.engine.history.RetentionDecision;
+
+import org.jspecify.annotations.Nullable;
+
 import io.varve.engine.history.Timestamps;
 import io.varve.engine.replica.ManualBackups;
 import java.time.Instant;
@@ -12,7 +16,9 @@ import java.util.List;
 /// @param id of its snapshot file, in hexadecimal
 /// @param time when it was written
 /// @param tree the id of its tree blob
-public record Backup(String id, Instant time, String tree, Manifest manifest) {
+/// @param contents a hash of its disks and of its VM's files; null if it is not recorded
+/// @param hold the reason for its hold, which may be empty; null unless a user has placed one
+public record Backup(String id, Instant time, String tree, Manifest manifest, @Nullable String contents, @Nullable String hold) {
   /// Oldest first, among the backups of one source.
   public static final Comparator<Backup> ORDER =
       Comparator.comparingLong((Backup each) -> each.manifest.sequence())
@@ -30,24 +36,18 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
     return manifest.scheduled() ? taken() : time;
   }
 
-  /// Like [#date()]. A backup of a restored or reverted state also belongs to the period of its
-  /// snapshot, so that it displaces no backup of a newer state.
-  Instant date(List<Backup> history) {
-    boolean outdated =
-        history.stream()
-            .anyMatch(other -> ORDER.compare(other, this) < 0 && other.taken().isAfter(taken()));
-    return outdated ? taken() : date();
-  }
-
   /// True for the state from before a restore, which is no part of its VM's history.
   public boolean isSaved() {
     return manifest.sequence() == Manifest.SAVED;
   }
 
-  /// True unless a schedule or upkeep took its snapshot.
-  boolean isManual() {
-    return !manifest.scheduled()
-        && !(manifest.automatic() && ManualBackups.isFromUpkeep(manifest.snapshot()));
+  RetentionDecision.Origin origin() {
+    if (manifest.scheduled()) {
+      return RetentionDecision.Origin.SCHEDULE;
+    }
+    return manifest.automatic() && ManualBackups.isFromUpkeep(manifest.snapshot())
+        ? RetentionDecision.Origin.UPKEEP
+        : RetentionDecision.Origin.MANUAL;
   }
 
   /// The eight digits that restic prints.

@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiFunction;
 
-/// Selects and expires the backups of one source by date, although the clock may have been wrong.
+/// Selects the backups of one source by date, although the clock may have been wrong.
 /// The times of their uploads are the record of the clock: unlike those of their snapshots, they
 /// also increase after a revert.
 ///
@@ -22,19 +22,12 @@ public record BackupDates(List<Backup> history, Instant now) {
     return Chronology.before(time, history, Backup::time, Backup::taken, now);
   }
 
-  /// See [Chronology#expired]. A host that was off and a clock that is ahead look the same, so the
-  /// periods that the rule kept before a gap also stay for [Timestamps#waitAfter].
-  ///
-  /// @param rule returns those of some backups that a retention does not keep
-  List<Backup> expired(Keep keep, ZoneId zone, BiFunction<Keep, List<Backup>, List<Backup>> rule) {
-    Chronology<Backup> chronology = new Chronology<>(history, Backup::time, now);
-    List<Backup> expired =
-        new ArrayList<>(
-            chronology.expired(
-                keep, each -> each.manifest().scheduled(), zone, some -> rule.apply(keep, some)));
-    Keep periods =
-        new Keep(0, keep.hourly(), keep.daily(), keep.weekly(), keep.monthly(), keep.yearly());
-    List<Backup> dated = periods.isNone() ? List.of() : chronology.dated();
+  /// A host that was off and a clock that is ahead look the same, so what retention kept before a
+  /// gap stays for [Timestamps#waitAfter]. Returns the correctly dated backups up to the first one
+  /// after each such gap, for the latest gap first.
+  List<List<Backup>> recentGaps() {
+    List<Backup> dated = new Chronology<>(history, Backup::time, now).dated();
+    List<List<Backup>> parts = new ArrayList<>();
     List<Gap> gaps = gaps(dated);
     Duration waited = Duration.ZERO;
     for (int i = dated.size() - 1; i > 0; i--) {
@@ -47,13 +40,10 @@ public record BackupDates(List<Backup> history, Instant now) {
                   Timestamps.waited(next.interval(), next.interval()).multipliedBy(next.steps - 1));
       if (gap.interval().compareTo(Timestamps.JUMP) > 0
           && waited.compareTo(Timestamps.waitAfter(gap.length)) < 0) {
-        // The first backup after the gap records when the wait began.
-        List<Backup> waiting = new ArrayList<>(dated.subList(0, i + 1));
-        waiting.removeAll(rule.apply(periods, dated.subList(0, i)));
-        expired.removeAll(waiting);
+        parts.add(dated.subList(0, i + 1));
       }
     }
-    return expired;
+    return parts;
   }
 
   /// @param steps one more than the number of backups that have expired in it

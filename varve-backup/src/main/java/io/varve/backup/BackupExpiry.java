@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import io.varve.engine.history.RetentionDecision;
+
+import java.util.function.BiConsumer;
+import java.util.EnumSet;
+import io.varve.engine.model.KeepReason;
+
 import io.varve.engine.history.Chronology;
 import io.varve.engine.model.Keep;
 import io.varve.engine.recovery.BootEvidence;
@@ -22,7 +28,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
-/// Decides which backups of one source a rule deletes.
+/// Applies the [RetentionDecision] to the backups of one source.
 ///
 /// Whatever the rule, the last good backup stays; see [BootEvidence#lastGood].
 ///
@@ -36,108 +42,103 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
     public static final Safeguards NONE = new Safeguards(Set.of(), BootEvidence.NONE);
   }
 
-  private static long generation(Backup backup) {
-    return backup.manifest().disks().stream().mapToLong(Manifest.Disk::generation).max().orElse(0);
-  }
-
-  /// The newest backup never expires. The last scheduled one and the last other one before a
-  /// restore stay until they are older than the retention, because nobody has checked the restored
-  /// VM whose backups would displace them.
-  ///
   /// @param history oldest first
   public List<Backup> expired(List<Backup> history, Predicate<Backup> damaged, Instant now) {
-    List<Backup> expired =
-        new BackupDates(history, now).expired(keep, zone, (rule, some) -> past(rule, some, now));
-    expired.removeIf(each -> each.equals(history.getLast()));
-    if (!explicit) {
-      // A manual backup that a wrong clock has dated may be from today.
-      Chronology<Backup> dates = new Chronology<>(history, Backup::time, now);
-      Set<Backup> dated = Set.copyOf(dates.dated());
-      Instant today = now.atZone(zone).truncatedTo(ChronoUnit.DAYS).toInstant();
-      expired.removeIf(
-          each -> each.isManual() && !dated.contains(each) && !dates.latest(each).isBefore(today));
-    }
-    Predicate<Backup> intact = damaged.negate();
-    expired.removeAll(
-        safeguards.boots.lastGood(
-            history,
-            each -> each.manifest().snapshot(),
-            Backup::taken,
-            intact.and(BackupExpiry::hasAllDisks)));
-    for (Predicate<Backup> kind : neededKinds(intact)) {
-      history.reversed().stream().filter(kind).findFirst().ifPresent(expired::remove);
-    }
-    return expired;
+    Set<String> kept = kept(history, damaged, now).keySet();
+    return history.stream().filter(each -> !kept.contains(each.id())).toList();
   }
 
-  private List<Backup> past(Keep rule, List<Backup> history, Instant now) {
-    Map<Backup, Instant> dates = new HashMap<>();
-    history.forEach(each -> dates.put(each, each.date(history)));
-    Function<Backup, Instant> date = each -> Objects.requireNonNull(dates.get(each));
-    List<Backup> expired =
-        new ArrayList<>(
-            rule.past(history.reversed(), each -> each.manifest().scheduled(), date, now, zone));
-    if (!explicit) {
-      expired.removeAll(ManualBackups.kept(rule, history, Backup::isManual, date, now, zone));
+  /// The backups that stay, by their ids.
+  ///
+  /// @param history oldest first
+  Map<String, Set<KeepReason>> kept(List<Backup> history, Predicate<Backup> damaged, Instant now) {
+    if (history.isEmpty()) {
+      return Map.of();
     }
-    expired.removeIf(each -> isLastOfADisk(rule, each, history, date, now));
-    Map<Boolean, Backup> lastOfKind = new HashMap<>();
-    for (int i = 1; i < history.size(); i++) {
-      Backup previous = history.get(i - 1);
-      lastOfKind.put(previous.manifest().scheduled(), previous);
-      if (generation(previous) < generation(history.get(i))) {
-        for (Backup last : lastOfKind.values()) {
-          if (!rule.past(history.reversed(), each -> !each.equals(last), date, now, zone)
-              .contains(last)) {
-            expired.remove(last);
-          }
+    Map<String, Set<KeepReason>> pins = new HashMap<>();
+    BiConsumer<Backup, KeepReason> pin =
+        (backup, why) -> pins.computeIfAbsent(backup.id(), _ -> EnumSet.noneOf(KeepReason.class)).add(why);
+    pinNeeded(history, damaged.negate(), pin);
+    Keep periods = new Keep(0, keep.hourly(), keep.daily(), keep.weekly(), keep.monthly(), keep.yearly());
+    Instant trusted = now;
+    Map<Object, Set<KeepReason>> waiting = new HashMap<>();
+    for (List<Backup> part : new BackupDates(history, now).recentGaps()) {
+      List<Backup> before = part.subList(0, part.size() - 1);
+      trusted = before.getLast().time();
+      if (!periods.isNone()) {
+        waiting.putAll(apply(periods, before, Map.of(), now));
+        // The first backup after the gap records when the wait began.
+        waiting.put(part.getLast().id(), Set.of());
+      }
+    }
+    Set<String> ended = new HashSet<>();
+    for (Backup each : history) {
+      Instant expires = each.manifest().expires();
+      if (each.hold() != null) {
+        pin.accept(each, KeepReason.HELD);
+      }
+      if (each.manifest().isNamed()) {
+        if (expires == null || expires.isAfter(trusted)) {
+          pin.accept(each, KeepReason.NAMED);
+        } else {
+          ended.add(each.id());
         }
       }
     }
-    return expired;
-  }
-
-  /// A later backup of the same day does not displace a scheduled one whose disk it lacks.
-  private boolean isLastOfADisk(
-      Keep rule, Backup backup, List<Backup> history, Function<Backup, Instant> date, Instant now) {
-    if (!backup.manifest().scheduled()) {
-      return false;
+    Map<Object, Set<KeepReason>> kept = apply(keep, history, pins, now);
+    Map<String, Set<KeepReason>> byId = new HashMap<>();
+    for (Backup each : history) {
+      Set<KeepReason> reasons =
+          ended.contains(each.id())
+              ? pins.get(each.id())
+              : kept.getOrDefault(each.id(), waiting.containsKey(each.id()) ? Set.of(KeepReason.CLOCK) : null);
+      if (reasons != null) {
+        byId.put(each.id(), reasons);
+      }
     }
-    LocalDate day = LocalDate.ofInstant(date.apply(backup), zone);
-    List<Backup> later =
-        history.subList(history.indexOf(backup) + 1, history.size()).stream()
-            .filter(each ->
-                each.manifest().scheduled()
-                    && LocalDate.ofInstant(date.apply(each), zone).equals(day))
-            .toList();
-    Set<String> lost = files(backup);
-    later.forEach(each -> lost.removeAll(files(each)));
-    if (later.isEmpty() || lost.isEmpty()) {
-      return false;
-    }
-    List<Backup> others =
-        history.reversed().stream().filter(each -> !later.contains(each)).toList();
-    return !rule.past(others, each -> each.manifest().scheduled(), date, now, zone)
-        .contains(backup);
+    return byId;
   }
 
-  private static Set<String> files(Backup backup) {
-    return backup.manifest().disks().stream()
-        .map(Manifest.Disk::file)
-        .collect(Collectors.toCollection(HashSet::new));
+  private Map<Object, Set<KeepReason>> apply(
+      Keep rule, List<Backup> history, Map<String, Set<KeepReason>> pins, Instant now) {
+    return new RetentionDecision(rule, zone, now, explicit)
+        .kept(history.stream().map(each -> state(each, pins.getOrDefault(each.id(), Set.of()))).toList());
   }
 
-  /// The newest backup of each kind stays.
-  private List<Predicate<Backup>> neededKinds(Predicate<Backup> intact) {
+  private static RetentionDecision.State state(Backup backup, Set<KeepReason> pins) {
+    List<Manifest.Disk> disks = backup.manifest().disks();
+    return new RetentionDecision.State(
+        backup.id(),
+        backup.origin(),
+        backup.time(),
+        backup.taken(),
+        backup.contents(),
+        disks.stream().map(Manifest.Disk::file).collect(Collectors.toSet()),
+        disks.stream().mapToLong(Manifest.Disk::generation).max().orElse(0),
+        pins);
+  }
+
+  private void pinNeeded(List<Backup> history, Predicate<Backup> intact, BiConsumer<Backup, KeepReason> pin) {
+    Backup newest = history.getLast();
+    pin.accept(newest, KeepReason.NEWEST);
+    BiConsumer<Backup, KeepReason> unlessNewest = (backup, why) -> {
+      if (!backup.equals(newest)) {
+        pin.accept(backup, why);
+      }
+    };
+    BiConsumer<Predicate<Backup>, KeepReason> last =
+        (kind, why) -> history.reversed().stream().filter(kind).findFirst().ifPresent(each -> unlessNewest.accept(each, why));
+    Predicate<Backup> complete = intact.and(BackupExpiry::hasAllDisks);
+    safeguards.boots.lastGood(history, each -> each.manifest().snapshot(), Backup::taken, complete)
+        .forEach(each -> unlessNewest.accept(each, KeepReason.LAST_GOOD));
     // If no backup is good, the best that there is stays.
-    List<Predicate<Backup>> kinds =
-        new ArrayList<>(List.of(intact, intact.and(BackupExpiry::hasAllDisks)));
+    last.accept(intact, KeepReason.LAST_GOOD);
+    last.accept(complete, KeepReason.LAST_GOOD);
     for (UUID disk : safeguards.detached) {
-      Predicate<Backup> hasDisk =
-          each -> each.manifest().disks().stream().anyMatch(one -> one.id().equals(disk));
-      kinds.addAll(List.of(hasDisk, hasDisk.and(intact)));
+      Predicate<Backup> hasDisk = each -> each.manifest().disks().stream().anyMatch(one -> one.id().equals(disk));
+      last.accept(hasDisk, KeepReason.LAST_OF_DISK);
+      last.accept(hasDisk.and(intact), KeepReason.LAST_OF_DISK);
     }
-    return kinds;
   }
 
   private static boolean hasAllDisks(Backup backup) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import tools.jackson.databind.node.ArrayNode;
 import io.varve.backup.restic.BlobReader;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Json;
@@ -33,6 +34,11 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param others the number of snapshot files that are not among the backups
 public record BackupList(List<Backup> backups, List<String> damage, int others) {
   private static final String TAG = "varve";
+  private static final String CONTENTS = "varve-contents";
+
+  /// A tag survives `restic copy`, and `restic forget --keep-tag` can name it. The field of this
+  /// name has the reason.
+  private static final String HELD = "varve-held";
 
   static BackupList read(ResticRepository repository, BlobReader blobs) {
     return read(repository, blobs, List.of());
@@ -51,7 +57,7 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         backups.stream().map(each -> Id.parse(each.id())).collect(Collectors.toSet()),
         (id, file) -> {
           JsonNode json = Json.MAPPER.readTree(file);
-          if (json.path("tags").valueStream().anyMatch(tag -> TAG.equals(tag.stringValue(null)))) {
+          if (hasTag(json, TAG)) {
             if (json.has(TAG)) {
               backups.add(decode(id, json, json.path(TAG)));
             } else {
@@ -86,7 +92,21 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         id.toString(),
         Json.time(file, "time"),
         Id.parse(Json.text(file, "tree")).toString(),
-        Manifest.decode(manifest));
+        Manifest.decode(manifest), file.path(CONTENTS).stringValue(null),
+        hasTag(file, HELD) ? file.path(HELD).stringValue("").replaceAll("\\p{Cc}", " ") : null); }
+
+  private static boolean hasTag(JsonNode file, String tag) {
+    return file.path("tags").valueStream().anyMatch(each -> tag.equals(each.stringValue(null)));
+  }
+
+  private static void setHold(ObjectNode file, @Nullable String reason) {
+    ArrayNode tags = file.withArrayProperty("tags");
+    tags.removeIf(each -> HELD.equals(each.stringValue(null)));
+    file.remove(HELD);
+    if (reason != null) {
+      tags.add(HELD);
+      file.put(HELD, reason);
+    }
   }
 
   /// `restic tag` and `restic copy` drop the manifest from a snapshot file.
@@ -116,24 +136,29 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
 
   /// Writes the snapshot file, which makes a backup visible.
   static Backup publish(
-      ResticRepository repository, Manifest manifest, Id tree, Instant now, String host) {
+      ResticRepository repository, Manifest manifest, Id tree, @Nullable String contents, @Nullable String hold, Repository.Environment environment) {
+ Instant now = environment.clock().instant();
     ObjectNode json =
         Json.object()
             .put("time", now.toString())
             .put("tree", tree.toString())
-            .put("hostname", host)
-            .put("username", "varve");
+            .put("hostname", environment.host()) .put("username", "varve");
     json.putArray("paths").add("/" + manifest.name());
     json.putArray("tags")
         .add(TAG)
         .add((manifest.state() == null ? "disk:" : "vm:") + manifest.name());
-    json.set(TAG, manifest.encode());
-    Id id = repository.write(ResticRepository.SNAPSHOTS, Json.bytes(json));
-    return new Backup(id.toString(), now, tree.toString(), manifest);
-  }
+    json.put(CONTENTS, contents).set(TAG, manifest.encode());
+ setHold(json, hold);
+ Id id = repository.write(ResticRepository.SNAPSHOTS, Json.bytes(json));
+    return new Backup(id.toString(), now, tree.toString(), manifest, contents, hold); }
 
   /// Replaces a snapshot file by one that differs only in its manifest.
   static void replace(ResticRepository repository, Backup backup, Manifest manifest) {
+    replace(repository, backup, manifest, backup.hold());
+  }
+
+  /// @param hold see [Backup#hold]
+  static void replace(ResticRepository repository, Backup backup, Manifest manifest, @Nullable String hold) {
     Map<Id, Long> files = repository.list(ResticRepository.SNAPSHOTS);
     Set<Id> others = new HashSet<>(files.keySet());
     others.remove(Id.parse(backup.id()));
@@ -143,6 +168,7 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         others,
         (id, file) -> {
           ObjectNode json = (ObjectNode) Json.MAPPER.readTree(file);
+ setHold(json, hold);
           repository.write(
               ResticRepository.SNAPSHOTS, Json.bytes(json.set(TAG, manifest.encode())));
           repository.delete(ResticRepository.SNAPSHOTS, id);

@@ -140,12 +140,11 @@ final class BackupRun implements AutoCloseable {
         inventory.repaired(backup);
       } else {
         requireNotOvertaken(manifest, history);
-        backup =
-            BackupList.publish(
-                files, manifest, tree, environment.clock().instant(), environment.host());
-        inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
-        if (previous != null && snapshots(previous).equals(snapshots(backup))) {
-          // Only a name, the retention or the host's settings have changed.
+        // True if only a name, the retention or the host's settings have changed.
+ boolean replaces = previous != null && snapshots(previous.manifest()).equals(snapshots(manifest));
+ backup = BackupList.publish(files, manifest, tree, writer.contents(), replaces ? history.getLast().hold() : null, environment);
+ inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
+ if (replaces) {
           losses.delete(history.removeLast());
         }
         history.add(backup);
@@ -262,7 +261,7 @@ final class BackupRun implements AutoCloseable {
 
   private boolean hasNewest(UUID source, UUID snapshot) {
     List<Backup> history = listing.of(source);
-    return !history.isEmpty() && snapshots(history.getLast()).contains(snapshot);
+    return !history.isEmpty() && snapshots(history.getLast().manifest()).contains(snapshot);
   }
 
   /// See [Repository#save].
@@ -287,7 +286,7 @@ final class BackupRun implements AutoCloseable {
       open.lock().confirm();
       Backup backup =
           BackupList.publish(
-              files, manifest, tree, environment.clock().instant(), environment.host());
+              files, manifest, tree, writer.contents(), null, environment);
       inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
       repository.extendLocks();
       return backup;
@@ -432,8 +431,7 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  private static List<UUID> snapshots(Backup backup) {
-    return backup.manifest().disks().stream().map(disk -> disk.snapshot().id()).toList();
+  private static List<UUID> snapshots(Manifest manifest) { return manifest.disks().stream().map(disk -> disk.snapshot().id()).toList();
   }
 
   /// Releases the lock. The next backup takes another.

@@ -41,6 +41,7 @@ final class BackupWriter {
   private final Map<String, Long> bytes = new HashMap<>();
   private long done;
   private long total;
+ private @Nullable String contents;
 
   /// The backups that are bases of the source's disks, by [BackupTarget.Disk#name].
   private final Map<String, Earlier> bases = new HashMap<>();
@@ -128,8 +129,7 @@ final class BackupWriter {
             scheduled,
             automatic,
             disks,
-            source.state(),
-            settings);
+            source.state(), settings, source.expires());
     try {
       // A backup that could not be listed must not be written.
       return Manifest.decode(manifest.encode());
@@ -240,6 +240,11 @@ final class BackupWriter {
     }
   }
 
+  /// See [Backup#contents]; null before the [#upload].
+  @Nullable String contents() {
+    return contents;
+  }
+
   private void report(long doneBytes, long totalBytes) {
     done = doneBytes;
     total = totalBytes;
@@ -283,7 +288,8 @@ final class BackupWriter {
         files.put(name, file(writer, content.toByteArray(), FILE_BLOB));
       }
     }
-    byte[] json = Json.bytes(manifest.encode());
+    contents = new Tree(files).digest();
+ byte[] json = Json.bytes(manifest.encode());
     files.put(Manifest.FILE, file(writer, json, json.length));
     if (files.size() != 1 + source.disks().size() + (state == null ? 0 : state.files().size())) {
       throw new RefusedException(

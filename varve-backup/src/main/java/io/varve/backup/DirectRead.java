@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import java.time.Instant;
+
 import io.varve.backup.restic.BlobWriter;
 import io.varve.backup.restic.KnownBlobs;
 import io.varve.engine.replica.BackupTarget;
@@ -54,9 +56,9 @@ public final class DirectRead implements StateFiles {
   }
 
   /// @param settings see [BackupTarget.Source#settings]
-  public BackupTarget.Source source(boolean takeOver, @Nullable String settings) {
+  public BackupTarget.Source source(boolean takeOver, @Nullable String settings, @Nullable Instant expires) {
     return new BackupTarget.Source(
-        state.state().vm(), state.id(), state.state(), state.disks(), this, takeOver, settings);
+        state.state().vm(), state.id(), state.state(), state.disks(), this, takeOver, settings, expires);
   }
 
   @Override

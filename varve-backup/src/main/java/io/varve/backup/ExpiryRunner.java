@@ -20,7 +20,7 @@ record ExpiryRunner(
   /// Changes nothing.
   ///
   /// @param history of one source, oldest first
-  List<Backup> preview(List<Backup> history, BackupExpiry expiry) {
+  private List<Backup> preview(List<Backup> history, BackupExpiry expiry) {
     return expiry.expired(history, inventory::isIncomplete, environment.clock().instant());
   }
 

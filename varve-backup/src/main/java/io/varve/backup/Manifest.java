@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import io.varve.engine.replica.BackupTarget;
 import io.varve.backup.restic.Json;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Keep;
@@ -36,6 +37,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param automatic Varve took the snapshot and named it
 /// @param state null for a disk without a VM
 /// @param settings see [Replicas.Settings]; null if none were stored
+/// @param expires see [BackupTarget.Source#expires]
 public record Manifest(
     String name,
     UUID source,
@@ -45,7 +47,7 @@ public record Manifest(
     boolean automatic,
     List<Disk> disks,
     @Nullable ReplicaState state,
-    @Nullable String settings) {
+    @Nullable String settings, @Nullable Instant expires) {
   static final String FILE = "varve.json";
 
   /// The sequence of a [Backup#isSaved] state. Earlier releases take it for the oldest backup.
@@ -79,6 +81,12 @@ public record Manifest(
     return disks.getFirst().snapshot.name();
   }
 
+  /// True if a user has named its snapshot. A restored snapshot is not automatic, but has kept the
+  /// name that Varve gave it.
+  boolean isNamed() {
+    return !automatic && !isAutomaticByDefault(Schedule.isSnapshotName(snapshot()), snapshot());
+  }
+
   /// The names of the files in its tree.
   Set<String> files() {
     Set<String> names = new HashSet<>(state == null ? Set.of() : state.files().keySet());
@@ -89,11 +97,11 @@ public record Manifest(
 
   Manifest withKeep(@Nullable Keep changed) {
     return new Manifest(
-        name, source, sequence, changed, scheduled, automatic, disks, state, settings);
+        name, source, sequence, changed, scheduled, automatic, disks, state, settings, expires);
   }
 
   Manifest withSettings(String changed) {
-    return new Manifest(name, source, sequence, keep, scheduled, automatic, disks, state, changed);
+    return new Manifest(name, source, sequence, keep, scheduled, automatic, disks, state, changed, expires);
   }
 
   /// Without what describes the host, and not the snapshot.
@@ -111,7 +119,7 @@ public record Manifest(
                     List.of(),
                     false))
             .toList();
-    return new Manifest(name, source, sequence, keep, scheduled, automatic, plain, state, null);
+    return new Manifest(name, source, sequence, keep, scheduled, automatic, plain, state, null, null);
   }
 
   public Instant taken() {
@@ -131,7 +139,7 @@ public record Manifest(
   }
 
   Manifest withSequence(long changed) {
-    return new Manifest(name, source, changed, keep, scheduled, automatic, disks, state, settings);
+    return new Manifest(name, source, changed, keep, scheduled, automatic, disks, state, settings, expires);
   }
 
   ObjectNode encode() {
@@ -173,8 +181,8 @@ public record Manifest(
       encode(state, json.putObject("state"));
     }
     if (settings != null) {
-      json.put("settings", settings);
-    }
+      json.put("settings", settings); }
+ if (expires != null) { json.put("expires", expires.toString()); }
     return json;
   }
 
@@ -234,8 +242,7 @@ public record Manifest(
         scheduled,
         json.path("automatic").booleanValue(isAutomaticByDefault(scheduled, snapshot)),
         List.copyOf(disks.values()),
-        json.hasNonNull("state") ? state(json.path("state"), disks) : null,
-        settings);
+        json.hasNonNull("state") ? state(json.path("state"), disks) : null, settings, json.hasNonNull("expires") ? Json.time(json, "expires") : null);
   }
 
   private static Disk disk(JsonNode json) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import io.varve.engine.model.KeepReason;
+
 import io.varve.backup.restic.BlobReader;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.PackRepair;
@@ -299,11 +301,11 @@ public final class Repository implements AutoCloseable {
         : List.of();
   }
 
-  /// The backups that a retention would delete now.
+  /// The backups that a retention would keep now, by their ids.
   ///
   /// @param history of one source, oldest first
-  public List<Backup> expired(List<Backup> history, BackupExpiry rule) {
-    return expiry.preview(history, rule);
+  public Map<String, Set<KeepReason>> kept(List<Backup> history, BackupExpiry rule) {
+    return rule.kept(history, inventory::isIncomplete, environment.clock().instant());
   }
 
   /// The retention that the backups of a source record; null if it never had a backup.
@@ -314,6 +316,12 @@ public final class Repository implements AutoCloseable {
   /// Deletes a backup's snapshot file. Its data stays until `restic prune`. The newest backup has
   /// the retention in force, and passes it on to its predecessor, or else to this home.
   public void delete(Backup backup) throws IOException {
+    if (backup.hold() != null) {
+      throw new RefusedException(
+          ProblemCode.HELD,
+          "the backup %s is held%s".formatted(backup.label(), backup.hold().isEmpty() ? "" : ": " + backup.hold()),
+          "Release it first: varve backup release %s %s@%s".formatted(entry.name(), backup.manifest().name(), backup.shortId()));
+    }
     try (SharedLock _ = connection.lock(files)) {
       List<Backup> history = list().of(backup.manifest().source());
       Inventory.Rule rule =
@@ -330,6 +338,25 @@ public final class Repository implements AutoCloseable {
         // No later backup may follow.
         checks.measureIfDue(files.listObjects().packBytes(), () -> {});
       }
+    }
+  }
+
+  /// Places or releases a user's hold. The backup gets another id, and is returned with it.
+  ///
+  /// @param reason null to release it
+  public Backup setHold(Backup backup, @Nullable String reason) throws IOException {
+    try (SharedLock _ = connection.lock(files)) {
+      if (!Objects.equals(reason, backup.hold())) {
+        lockUploads();
+        BackupList.replace(files, backup, backup.manifest(), reason);
+      }
+      return list().backups().stream()
+          .filter(each -> each.tree().equals(backup.tree()) && Objects.equals(each.hold(), reason))
+          .findFirst()
+          .orElseThrow(() -> new NotFoundException(
+              ProblemCode.SNAPSHOT_NOT_FOUND,
+              "the backup %s has just been deleted or replaced".formatted(backup.label()),
+              "List the backups: varve backup list " + entry.name()));
     }
   }
 

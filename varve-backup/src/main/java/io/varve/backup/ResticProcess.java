@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -30,7 +33,9 @@ import org.jspecify.annotations.Nullable;
 record ResticProcess(
     Repositories home, Repositories.Entry entry, Repository.Environment environment) {
   private static final int KILL_SECONDS = 30;
-  private static final String RECORD = "restic-process";
+  private static final int OLDEST_MINOR = 14;
+ private static final Pattern VERSION = Pattern.compile("restic (\\d{1,4})\\.(\\d{1,4})[\\w.-]*");
+ private static final String RECORD = "restic-process";
   private static final String OUTPUT = "restic-output";
   private static final String CERTIFICATES = "restic-cacert";
 
@@ -81,6 +86,30 @@ record ResticProcess(
         .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
         .findFirst()
         .orElse(null);
+  }
+
+  /// Why the program cannot open Varve's repositories, which have format version 2; null if it can.
+  static @Nullable String incompatibility(Path program) throws IOException {
+    ProcessBuilder command = new ProcessBuilder(program.toString(), "version").redirectErrorStream(true);
+    Process process = command.start();
+    try {
+      process.getOutputStream().close();
+      if (!process.waitFor(KILL_SECONDS, TimeUnit.SECONDS)) {
+        return program + " does not answer";
+      }
+      Matcher version = VERSION.matcher(new String(process.getInputStream().readAllBytes(), UTF_8));
+      if (!version.find()) {
+        return program + " does not report its version";
+      }
+      return Integer.parseInt(version.group(1)) == 0 && Integer.parseInt(version.group(2)) < OLDEST_MINOR
+          ? "%s is %s, which cannot open this repository".formatted(program, version.group())
+          : null;
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+      throw new CancellationException("restic was interrupted");
+    } finally {
+      process.destroyForcibly();
+    }
   }
 
   private RecordFolder folder() {

@@ -62,6 +62,7 @@ class BackupRetentionTest {
   private UUID disk = UUID.randomUUID();
   private long generation;
   private boolean takeOver;
+ private Instant expires;
   private Runnable duringUpload = () -> {};
 
   @BeforeEach
@@ -163,8 +164,7 @@ class BackupRetentionTest {
                 false,
                 List.of())),
         new EmptyDisk(),
-        takeOver,
-        null);
+        takeOver, null, expires);
   }
 
   /// Counts each manual backup separately, as `--keep` does.

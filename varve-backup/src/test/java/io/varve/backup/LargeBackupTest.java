@@ -124,7 +124,7 @@ class LargeBackupTest {
           new BackupTarget.Disk(
               "d" + disk, "p/d" + disk, id, 0, history.getLast(), history, id, false, List.of()));
     }
-    return new BackupTarget.Source("files", SOURCE, null, all, thin, false, null);
+    return new BackupTarget.Source("files", SOURCE, null, all, thin, false, null, null);
   }
 
   private Backup write(BackupTarget.Source source) throws IOException {
@@ -177,7 +177,7 @@ class LargeBackupTest {
     Manifest fitting = manifest(source(30, TIB, 1), List.of());
     assertThat(fitting.disks()).allMatch(disk -> disk.chunkSize() == MIB);
 
-    Backup base = new Backup("", Instant.EPOCH, "", fitting);
+    Backup base = new Backup("", Instant.EPOCH, "", fitting, null, null);
     assertThat(manifest(source(31, TIB, 2), List.of(base)).disks())
         .allMatch(disk -> disk.chunkSize() == 2 * MIB);
   }

@@ -79,9 +79,6 @@ public interface OperationContext {
   /// @param followed the destination is part of the VM's protection
   @Nullable String hostSettings(VmView vm, String to, boolean followed);
 
-  /// True if the rule for all domains backs a VM up to a destination.
-  boolean isRuleDestination(String vm, String to);
-
   /// Fits the schedule of a VM to the pool that it has just been adopted into.
   void replanProtection(String vm) throws IOException;
 

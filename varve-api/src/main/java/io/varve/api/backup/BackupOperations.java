@@ -60,5 +60,17 @@ public final class BackupOperations {
           .runs(Placement.QUORUM)
           .returns(StoredBackup.class);
 
+  public static final Operation<HoldBackup, StoredBackup> HOLD =
+      Operation.put("holdBackup", ONE + "/backups/{name}/{snapshot}/hold", HoldBackup.class)
+          .requires(Permission.ADMINISTER, "Protects a backup from retention and deletion")
+          .runs(Placement.QUORUM)
+          .returns(StoredBackup.class);
+
+  public static final Operation<ReleaseBackup, StoredBackup> RELEASE =
+      Operation.delete("releaseBackup", ONE + "/backups/{name}/{snapshot}/hold", ReleaseBackup.class)
+          .requires(Permission.ADMINISTER, "Releases the hold on a backup")
+          .runs(Placement.QUORUM)
+          .returns(StoredBackup.class);
+
   private BackupOperations() {}
 }

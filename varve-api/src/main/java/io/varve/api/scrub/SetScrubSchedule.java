@@ -9,4 +9,4 @@ public record SetScrubSchedule(
     String pool,
     @Doc("Verify each layer once in this time, such as 30d; `never` to stop.") String every,
     @Doc("Bytes per second, such as 50M; 0 for no limit. Default: 200M.") @Nullable String rate,
-    @Doc("Repair damage from replicas at once.") boolean repair) {}
+    @Doc("Has no effect: a scheduled scrub always repairs what it can.") boolean repair) {}

@@ -37,13 +37,15 @@ public enum FindingCode {
   LOW_SPACE(AttentionKind.LOW_SPACE),
   /// Advice: no backup needs 40 % or more of a repository, and at least 64 MiB.
   PRUNE_ADVISED(AttentionKind.LOW_SPACE),
-  /// Upkeep should prune a repository, and restic is not installed. Advice if something else delays
-  /// the prune, such as a lock or the snapshots of another program.
+  /// Upkeep should prune a repository, and restic is not installed; or a bucket keeps what a prune
+  /// has deleted, because it lacks a lifecycle rule. Advice before that prune, or if something else
+  /// delays it, such as a lock or the snapshots of another program.
   PRUNE_BLOCKED(AttentionKind.LOW_SPACE),
   /// The timer is not running, or upkeep has not run for two hours. Without the timer, advice until
   /// work is overdue, or a job has nothing to run it.
   UPKEEP_STOPPED(AttentionKind.SCHEDULE_FAILED),
-  /// A step of the last upkeep failed for a reason that no other finding gives.
+  /// A step of the last upkeep, `vm protect` or `backup now` failed for a reason that no other
+  /// finding gives.
   UPKEEP_FAILED(AttentionKind.SCHEDULE_FAILED),
   /// A schedule cannot take snapshots.
   SCHEDULE_BLOCKED(AttentionKind.SCHEDULE_FAILED),

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
+import java.nio.ByteBuffer;
+import io.varve.backup.store.Digests;
+
+import java.util.HexFormat;
+import java.security.MessageDigest;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Instant;
@@ -123,6 +129,19 @@ public record Tree(Map<String, File> files) {
   /// True if a tree can have this many files, with this many blobs in total.
   public static boolean fits(int files, long blobs) {
     return (files + 1L) * NODE_LENGTH + blobs * BLOB_LENGTH <= MAX_LENGTH;
+  }
+
+  /// A hash of the files' names and blobs.
+  public String digest() {
+    MessageDigest digest = Digests.create("SHA-256");
+    new TreeMap<>(files).forEach((name, file) -> {
+      digest.update("%s/%d/%d/".formatted(name, file.size, file.runs()).getBytes(UTF_8));
+      for (int run = 0; run < file.runs(); run++) {
+        digest.update(Id.at(file.ids, run).bytes());
+        digest.update(ByteBuffer.allocate(Integer.BYTES).putInt(file.ends[run]).array());
+      }
+    });
+    return HexFormat.of().formatHex(digest.digest());
   }
 
   /// Writes the blob, and closes the stream.

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.store;
 
+import software.amazon.awssdk.services.s3.model.ExpirationStatus;
+import software.amazon.awssdk.services.s3.model.LifecycleRuleFilter;
+import software.amazon.awssdk.services.s3.model.LifecycleRule;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.ProblemCode;
@@ -70,6 +73,16 @@ public final class S3Store implements ObjectStore {
   /// @param deleted it is a delete marker
   public record Version(
       String key, String id, long size, Instant written, boolean latest, boolean deleted) {}
+
+  /// What becomes of a deleted object.
+  public enum Versioning {
+    OFF,
+    /// It stays until a lifecycle rule expires it.
+    EXPIRING,
+    PERMANENT,
+    /// It stays, and the lifecycle rules cannot be read.
+    UNKNOWN_EXPIRY
+  }
 
   private final S3Settings settings;
   private final String bucket;
@@ -371,6 +384,38 @@ public final class S3Store implements ObjectStore {
             "GetObject",
             () -> client.headObject(each -> each.bucket(bucket).key(prefix + key)))
         .objectLockRetainUntilDate();
+  }
+
+  /// @param key of an object that exists. Its version id needs no further permission
+  public Versioning versioning(String key) {
+    String version = call("read", key, "GetObject", () -> client.headObject(each -> each.bucket(bucket).key(prefix + key))).versionId();
+    if (version == null || version.equals("null")) {
+      return Versioning.OFF;
+    }
+    return call("read", "the lifecycle rules", "GetLifecycleConfiguration", () -> {
+      try {
+        return client.getBucketLifecycleConfiguration(each -> each.bucket(bucket)).rules().stream().anyMatch(this::expiresOldPacks)
+            ? Versioning.EXPIRING : Versioning.PERMANENT;
+      } catch (AwsServiceException e) {
+        if (S3Errors.code(e).equals("NoSuchLifecycleConfiguration")) {
+          return Versioning.PERMANENT;
+        }
+        if (Set.of(400, 401, 403, 404, 405, 501).contains(e.statusCode())) {
+          return Versioning.UNKNOWN_EXPIRY;
+        }
+        throw e;
+      }
+    });
+  }
+
+  @SuppressWarnings("deprecation") // Servers still return the prefix of a rule without a filter.
+  private boolean expiresOldPacks(LifecycleRule rule) {
+    LifecycleRuleFilter filter = rule.filter();
+    String start = filter == null ? rule.prefix() : filter.and() == null ? filter.prefix() : filter.and().prefix();
+    return rule.status() == ExpirationStatus.ENABLED
+        && rule.noncurrentVersionExpiration() != null
+        && (filter == null || (filter.tag() == null && (filter.and() == null || filter.and().tags().isEmpty())))
+        && (prefix + "data/").startsWith(Objects.toString(start, ""));
   }
 
   /// Sets or extends a version's retention in compliance mode.

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.backup.HoldBackup;
+import io.varve.api.backup.ReleaseBackup;
+
 import io.varve.api.backup.BackupListing;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.CheckBackups;
@@ -45,8 +48,7 @@ import picocli.CommandLine.Parameters;
       BackupGroup.Now.class,
       BackupGroup.Listing.class,
       BackupGroup.Check.class,
-      BackupGroup.Delete.class
-    })
+      BackupGroup.Hold.class, BackupGroup.Release.class, BackupGroup.Delete.class })
 final class BackupGroup {
   private static String label(StoredBackup backup) {
     return backup.name() + "@" + backup.snapshot();
@@ -68,7 +70,7 @@ final class BackupGroup {
         "The retention is stored in the backup, and applies until --keep changes it. The first"
             + " backup of a VM uses the retention of its schedule; without a schedule, all backups"
             + " are kept. Only scheduled backups expire a scheduled backup. The manual backups of"
-            + " one day count as one, except in a run with --keep.",
+            + " one day count as one, except in a run with --keep. The backup of a snapshot that you have named stays until you delete it, or until it expires.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -111,12 +113,12 @@ final class BackupGroup {
     @Nullable String rate;
 
     @Override
-    void run(Session session) {
-      CreatedBackups result =
-          session.call(
-              BackupOperations.CREATE,
-              new CreateBackups(
-                  RepoGroup.name(repository), what, follow, noSnapshot, keep, rate, takeOver));
+    void run(Session session) throws IOException {
+      RetentionConsent.call(session, confirmed -> session.call(BackupOperations.CREATE, new CreateBackups(RepoGroup.name(repository), what, follow, noSnapshot, keep, rate, takeOver, confirmed)))
+          .ifPresent(result -> print(session, result));
+    }
+
+    private void print(Session session, CreatedBackups result) {
       List<String> lines = new ArrayList<>();
       for (CreatedBackup each : result.backups()) {
         StoredBackup backup = each.backup();
@@ -146,8 +148,7 @@ final class BackupGroup {
       name = "now",
       description = {
         "Backs up all VMs of the rule for all domains now, whether or not they are due.",
-        "Each goes to all its destinations that are connected. A VM without any gets a snapshot,"
-            + " which expires after 7 days. The schedules are not changed."
+        "Each goes to all its destinations that are connected. A VM without any fails, but gets a snapshot for 7 days if it can have one. The schedules are not changed."
       },
       footerHeading = "%nExample:%n",
       footer = "  varve backup now")
@@ -190,7 +191,7 @@ final class BackupGroup {
               Column.left("ID"),
               Column.left("TAKEN"),
               Column.right("DISKS"),
-              Column.right("SIZE"));
+              Column.right("SIZE"), Column.left("KEPT AS"));
       Function<StoredBackup, String> taken =
           Times.ofRows(session, listing.backups(), StoredBackup::name, StoredBackup::taken);
       for (StoredBackup each : listing.backups()) {
@@ -202,7 +203,7 @@ final class BackupGroup {
                 + (each.missingDisks().isEmpty()
                     ? ""
                     : ", lacks " + String.join(", ", each.missingDisks())),
-            session.size(each.sizeBytes()));
+            session.size(each.sizeBytes()), each.keptAs().isEmpty() ? "-" : String.join(",", each.keptAs()));
       }
       session.answer(listing, table, "no backups");
       report(session, listing.problems());
@@ -263,28 +264,81 @@ final class BackupGroup {
       footerHeading = "%nExample:%n",
       footer = "  varve backup delete offsite shop@nightly")
   static final class Delete extends Action {
-    @Parameters(index = "0", paramLabel = "REPO")
-    String repository = "";
-
-    @Parameters(
-        index = "1",
-        paramLabel = "VM@SNAP",
-        description = "the backup; or VM@ID, from 'varve backup list'")
-    String backup = "";
+    @Mixin Selection backup = new Selection();
 
     @Override
     void run(Session session) throws IOException {
-      String[] parts = backup.split("@", -1);
-      if (parts.length != 2 || parts[0].isEmpty() || parts[1].isEmpty()) {
-        throw new UsageException(
-            "'" + backup + "' does not name a backup", "write VM@SNAPSHOT or VM@ID");
-      }
-      String name = RepoGroup.name(repository);
-      if (session.confirmed("Deletes the backup %s from '%s'.".formatted(backup, name))) {
-        StoredBackup deleted =
-            session.call(BackupOperations.DELETE, new DeleteBackup(name, parts[0], parts[1]));
+      DeleteBackup request = new DeleteBackup(backup.repository(), backup.name(), backup.snapshot());
+      if (session.confirmed("Deletes the backup %s from '%s'.".formatted(backup.label, request.repository()))) {
+        StoredBackup deleted = session.call(BackupOperations.DELETE, request);
         session.answer(deleted, "%s: backup %.8s deleted".formatted(label(deleted), deleted.id()));
       }
+    }
+  }
+
+  @Command(
+      name = "hold",
+      description = {
+        "Protects a backup from retention and from deletion.",
+        "The hold is stored in the repository, so it applies on every host. The backup gets another ID.",
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve backup hold usb shop@auto-2027-07-14-0200 --reason audit")
+  static final class Hold extends Action {
+    @Mixin Selection backup = new Selection();
+
+    @Option(names = "--reason", paramLabel = "TEXT", description = "a one-line reason")
+    @Nullable String reason;
+
+    @Override
+    void run(Session session) {
+      StoredBackup held = session.call(BackupOperations.HOLD, new HoldBackup(backup.repository(), backup.name(), backup.snapshot(), reason));
+      session.answer(held, "%s: held as %.8s".formatted(label(held), held.id()),
+          "  release it with: varve backup release %s %s@%.8s".formatted(backup.repository(), held.name(), held.id()));
+    }
+  }
+
+  @Command(
+      name = "release",
+      description = "Releases the hold on a backup, so that its retention applies again.",
+      footerHeading = "%nExample:%n",
+      footer = "  varve backup release usb shop@auto-2027-07-14-0200")
+  static final class Release extends Action {
+    @Mixin Selection backup = new Selection();
+
+    @Override
+    void run(Session session) {
+      StoredBackup released = session.call(BackupOperations.RELEASE, new ReleaseBackup(backup.repository(), backup.name(), backup.snapshot()));
+      session.answer(released, label(released) + ": no longer held");
+    }
+  }
+
+  /// The operands that name one backup.
+  static final class Selection {
+    @Parameters(index = "0", paramLabel = "REPO")
+    String repository = "";
+
+    @Parameters(index = "1", paramLabel = "VM@SNAP", description = "the backup; or VM@ID, from 'varve backup list'")
+    String label = "";
+
+    String repository() {
+      return RepoGroup.name(repository);
+    }
+
+    String name() {
+      return parts()[0];
+    }
+
+    String snapshot() {
+      return parts()[1];
+    }
+
+    private String[] parts() {
+      String[] parts = label.split("@", -1);
+      if (parts.length != 2 || parts[0].isEmpty() || parts[1].isEmpty()) {
+        throw new UsageException("'" + label + "' does not name a backup", "write VM@SNAPSHOT or VM@ID");
+      }
+      return parts;
     }
   }
 }

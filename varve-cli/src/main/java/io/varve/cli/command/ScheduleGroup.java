@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import java.io.IOException;
+
 import io.varve.api.schedule.ListSchedules;
 import io.varve.api.schedule.RemoveSchedule;
 import io.varve.api.schedule.RemovedSchedule;
@@ -103,11 +105,12 @@ final class ScheduleGroup {
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
 
     @Override
-    void run(Session session) {
-      SavedSchedule saved =
-          session.call(
-              ScheduleOperations.SET,
-              new SetSchedule(what, keep, every, stopAt, freezeTimeout.text(), quiesce, at));
+    void run(Session session) throws IOException {
+      RetentionConsent.call(session, confirmed -> session.call(ScheduleOperations.SET, new SetSchedule(what, keep, every, stopAt, freezeTimeout.text(), quiesce, at, confirmed)))
+          .ifPresent(saved -> print(session, saved));
+    }
+
+    private static void print(Session session, SavedSchedule saved) {
       Schedule schedule = saved.schedule();
       String subject = subject(schedule.kind(), schedule.name());
       Keep retention = Keep.parse(schedule.keep());

@@ -329,8 +329,10 @@ final class StatusAction extends Action {
   /// A VM with direct backups has all its history at its destinations.
   private static @Nullable String retention(OverviewRow vm) {
     String there = vm.protection().destKeep();
-    return there != null && vm.snapshots() == 0 && vm.newestSnapshot() != null
-        ? there
-        : vm.protection().keep();
+    String keep = vm.protection().keep();
+    if (there == null || keep == null || there.equals(keep)) {
+      return keep;
+    }
+    return vm.snapshots() == 0 && vm.newestSnapshot() != null ? there : "%s (copies %s)".formatted(keep, there);
   }
 }

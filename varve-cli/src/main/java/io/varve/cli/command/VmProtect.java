@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.engine.model.Keep;
 import io.varve.api.protection.GroupProtection;
 import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ListHostRules;
@@ -77,8 +78,7 @@ import picocli.CommandLine.Parameters;
     options = {"--dest-keep", "--away"},
     text =
         "A retention counts snapshots, and is not a period: 1y keeps one, and 12mo one"
-            + " for each of twelve months. The plan counts what a new retention deletes, and a"
-            + " terminal asks first. If libvirt cannot start the VM with as many snapshots as"
+            + " for each of twelve months. A change that deletes history, or drops a destination, asks first; a script needs --yes. If libvirt cannot start the VM with as many snapshots as"
             + " --keep needs, the VM keeps the newest that fit, and its destinations keep the"
             + " others.")
 @OptionGroup(
@@ -128,8 +128,7 @@ final class VmProtect extends Action {
       names = "--dest-keep",
       paramLabel = "RULE",
       description =
-          "the retention of backups and replicas, such as 7d,4w,6mo; or all, to keep everything; or"
-              + " unset, to leave each destination's as it is")
+          "the retention of backups and replicas, such as 7d,4w,6mo; or all, to keep everything; or unset, to keep at least what --keep does")
   @Nullable String destKeep;
 
   @Option(
@@ -302,10 +301,12 @@ final class VmProtect extends Action {
       return;
     }
 
-    if (!dryRun && !off && !session.json()) {
+    if (!dryRun && !off && (!session.json() || needsConsent(session))) {
       ProtectionReport plan = call(session, true);
-      announce(session, plan);
-      if (asks(session) && !confirmed(session, List.of(plan))) {
+      if (!session.json()) {
+        announce(session, plan);
+      }
+      if (needsConsent(session) && !confirmed(session, List.of(plan))) {
         return;
       }
     }
@@ -326,12 +327,11 @@ final class VmProtect extends Action {
     list.refuse(plainMirror, "--plain-mirror");
     list.refuse(!exclude.isEmpty(), "--exclude");
     list.refuse(!forgetDisk.isEmpty(), "--forget-disk");
-    if (!dryRun && (off || !session.json())) {
+    if (!dryRun && (off || !session.json() || needsConsent(session))) {
       List<ProtectionReport> plans = callForGroup(session, list, true).vms();
-      if (!off) {
-        plans.forEach(plan -> announce(session, plan));
+      if (!off && !session.json()) { plans.forEach(plan -> announce(session, plan));
       }
-      if (asks(session) && !confirmed(session, plans)) {
+      if (needsConsent(session) && !confirmed(session, plans)) {
         return;
       }
     }
@@ -393,25 +393,31 @@ final class VmProtect extends Action {
     freesMirrors = Boolean.TRUE.equals(direct) && (asks(session) || !session.asks()) ? true : null;
   }
 
-  /// Scripts were never asked, so only a terminal is.
+  /// True if the plan may have to be confirmed.
+  private boolean needsConsent(Session session) {
+    return asks(session) || (!dryRun && !off && session.asks() && (keep != null || destKeep != null || !to.isEmpty() || !unset.isEmpty()));
+  }
+
+  /// True if a person answers the questions.
   private boolean asks(Session session) {
     Terminal.Tty tty = session.terminal().tty();
     return !dryRun && !off && !session.json() && session.asks() && tty.in() && tty.err();
   }
 
-  private static boolean confirmed(Session session, List<ProtectionReport> plans)
+  private boolean confirmed(Session session, List<ProtectionReport> plans)
       throws IOException {
     List<String> deletions = new ArrayList<>();
     for (ProtectionReport plan : plans) {
       plan.retention().stream()
-          .filter(each -> !Integer.valueOf(0).equals(each.deleted()))
+          // Without an answer, the mirrors keep their data.
+          .filter(each -> each.destructive() && (asks(session) || !each.keep().equals(Keep.NONE.toString())))
           .forEach(each -> deletions.add("  vm %s, %s".formatted(plan.vm(), each.text())));
     }
     if (deletions.isEmpty()) {
       return true;
     }
     // A question has one line.
-    session.note("This change deletes history:");
+    session.note("This change deletes history, or ends a backup:");
     String last = deletions.removeLast();
     deletions.forEach(session::note);
     return session.confirmed(last);
@@ -444,7 +450,7 @@ final class VmProtect extends Action {
   }
 
   private void runForAll(Session session) throws IOException {
-    if (asks(session) && !confirmed(session, callForAll(session, true).vms())) {
+    if (needsConsent(session) && !confirmed(session, callForAll(session, true).vms())) {
       return;
     }
     confirmPlan(session);

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 /// Tells a mounted drive from its empty mount point.
 public final class MountPoints {
   private static final Path CONFIGURED = Path.of("/etc/fstab");
-  private static final int MAX_DEPTH = 8;
+  
 
   /// A file by which the user shows that a directory is no mount point.
   public static final String KEEP = ".keep";
@@ -100,8 +100,9 @@ public final class MountPoints {
     return Optional.empty();
   }
 
-  /// Refuses to create a file where a drive was mounted, and no file system is now. A directory
-  /// that contains files and is not in `/etc/fstab` has become part of its parent's file system.
+  /// Refuses to create a file where a drive was mounted, and no file system is now. Only [#KEEP]
+  /// shows that the directory has become part of its parent's file system, because programs also
+  /// write under an empty mount point.
   ///
   /// @param file without symbolic links
   /// @param former see [#of]
@@ -111,10 +112,10 @@ public final class MountPoints {
       return;
     }
     // The listing triggers an automount, so it precedes the lookup.
-    boolean empty = isEmpty(point);
+    boolean kept = !isEmpty(point) && Files.exists(point.resolve(KEEP));
     boolean configured = configured(CONFIGURED).contains(former);
     if (mounted().stream().noneMatch(it -> it.startsWith(point) && file.startsWith(it))
-        && (configured || empty || hasNoFiles(point))) {
+        && (configured || !kept)) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "%s was on a drive at %s, which is not mounted".formatted(file, former),
@@ -140,15 +141,6 @@ public final class MountPoints {
           "Mount the drive there. If the data is lost, and that directory is to be used as it is:"
               + " touch "
               + ShellWord.of(existing.resolve(KEEP)));
-    }
-  }
-
-  /// libvirt may have created the directories of its storage pools under an empty mount point.
-  private static boolean hasNoFiles(Path folder) throws IOException {
-    try (Stream<Path> files = Files.find(folder, MAX_DEPTH, (_, it) -> !it.isDirectory())) {
-      return files.findAny().isEmpty();
-    } catch (UncheckedIOException e) {
-      throw e.getCause();
     }
   }
 

@@ -3,9 +3,8 @@ package io.varve.engine.integrity;
 
 import java.time.Duration;
 
-/// How upkeep scrubs a pool.
+/// How upkeep scrubs a pool, and repairs it from its replicas.
 ///
 /// @param every each layer is verified once in this time
 /// @param bytesPerSecond 0 for no limit
-/// @param repair damage is repaired from replicas at once
-public record ScrubSchedule(Duration every, long bytesPerSecond, boolean repair) {}
+public record ScrubSchedule(Duration every, long bytesPerSecond) {}

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.model;
 
+import java.util.function.BiConsumer;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.Map;
+
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
@@ -27,6 +32,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
   private static final ChronoUnit[] STEPS = {
     ChronoUnit.HOURS, ChronoUnit.DAYS, ChronoUnit.WEEKS, ChronoUnit.MONTHS, ChronoUnit.YEARS
   };
+  private static final List<KeepReason> PERIODS = List.of(KeepReason.HOURLY, KeepReason.DAILY, KeepReason.WEEKLY, KeepReason.MONTHLY, KeepReason.YEARLY);
   private static final int MAX_COUNT = 1_000_000;
 
   /// Matches one unit and its count, in either order, with the separator that follows.
@@ -97,25 +103,46 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
   /// A snapshot dated in the future was taken while the clock was wrong. Until that time it is
   /// kept, and does not count towards any limit.
   public <T> List<T> past(List<T> all, Function<T, Instant> taken, Instant now, ZoneId zone) {
-    List<T> newestFirst = new ArrayList<>(all);
-    newestFirst.removeIf(each -> taken.apply(each).isAfter(now));
-    newestFirst.sort(Comparator.comparing(taken).reversed());
-    Set<T> kept = new HashSet<>(newestFirst.subList(0, Math.min(last, newestFirst.size())));
+    Set<T> kept = reasons(all, taken, now, zone).keySet();
+    List<T> past = new ArrayList<>(newestFirst(all, taken).reversed());
+    past.removeAll(kept);
+    return past;
+  }
+
+  /// The snapshots that [#past(List, Function, Instant, ZoneId)] does not return, each with the
+  /// terms that keep it.
+  public <T> Map<T, Set<KeepReason>> reasons(
+      List<T> all, Function<T, Instant> taken, Instant now, ZoneId zone) {
+    Map<T, Set<KeepReason>> kept = new HashMap<>();
+    BiConsumer<T, KeepReason> keep =
+        (each, why) -> kept.computeIfAbsent(each, _ -> EnumSet.noneOf(KeepReason.class)).add(why);
+    List<T> dated = new ArrayList<>();
+    for (T each : newestFirst(all, taken)) {
+      if (taken.apply(each).isAfter(now)) {
+        keep.accept(each, KeepReason.CLOCK);
+      } else {
+        dated.add(each);
+      }
+    }
+    dated.stream().limit(last).forEach(each -> keep.accept(each, KeepReason.LAST));
     int[] counts = {hourly, daily, weekly, monthly, yearly};
     for (int i = 0; i < STEPS.length; i++) {
       Cadence step = new Cadence(1, STEPS[i]);
       Set<Instant> seen = new HashSet<>();
-      for (T each : newestFirst) {
+      for (T each : dated) {
         if (seen.size() == counts[i]) {
           break;
         }
         if (seen.add(step.begin(taken.apply(each), zone))) {
-          kept.add(each);
+          keep.accept(each, PERIODS.get(i));
         }
       }
     }
-    newestFirst.removeAll(kept);
-    return newestFirst.reversed();
+    return kept;
+  }
+
+  private static <T> List<T> newestFirst(List<T> all, Function<T, Instant> taken) {
+    return all.stream().sorted(Comparator.comparing(taken).reversed()).toList();
   }
 
   /// Like [#past(List, Function, Instant, ZoneId)], but an additional snapshot never displaces a
@@ -207,7 +234,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
     return String.join(", ", words.subList(0, words.size() - 1)) + " and " + words.getLast();
   }
 
-  /// The stored form, in the syntax of [#parse]. Months are `m`.
+  /// The stored form, in the syntax of [#parse].
   @Override
   public String toString() {
     List<String> parts = new ArrayList<>();
@@ -215,7 +242,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
     add(parts, "", hourly, "h");
     add(parts, "", daily, "d");
     add(parts, "", weekly, "w");
-    add(parts, "", monthly, "m");
+    add(parts, "", monthly, "mo");
     add(parts, "", yearly, "y");
     return parts.isEmpty() ? "none" : String.join(",", parts);
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.replica;
 
+import java.time.Instant;
+
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -19,14 +21,13 @@ public interface BackupTarget {
   ///   known damage
   /// @param takeOver continue the backups even if another host has restored the VM
   /// @param settings see [Replicas.Settings]; null to keep those of the previous backup
+  /// @param expires when a snapshot that a user has named expires; null for never
   record Source(
       String name,
       UUID id,
       @Nullable ReplicaState state,
       List<Disk> disks,
-      StateFiles reader,
-      boolean takeOver,
-      @Nullable String settings) {}
+      StateFiles reader, boolean takeOver, @Nullable String settings, @Nullable Instant expires) {}
 
   /// @param name unique in its [Source]
   /// @param address its name in [Source#reader]

@@ -62,8 +62,15 @@ public interface VmSchedules extends Schedules {
 
   /// What a retention does to the scheduled snapshots that exist now.
   ///
-  /// @param oldestKept null if none stays
-  record Expiry(int stored, int deleted, @Nullable Instant oldestKept) {}
+  /// @param kept the times of those that stay, oldest first
+  /// @param expiring the part of `kept` that later snapshots can displace
+  record Expiry(int stored, List<Instant> kept, List<Instant> expiring) {
+    public static final Expiry NONE = new Expiry(0, List.of(), List.of());
+
+    public int deleted() {
+      return stored - kept.size();
+    }
+  }
 
   /// Changes nothing. The snapshots of one name count once.
   ///

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.backup;
 
+import java.util.Map;
+import io.varve.engine.text.Names;
+import io.varve.image.words.ShellWord;
+
 import io.varve.api.ApiException;
 import io.varve.api.backup.BackupListing;
 import io.varve.api.backup.BackupOperations;
@@ -64,12 +68,24 @@ public final class BackupHandlers {
     handlers.add(BackupOperations.LIST, BackupHandlers::list);
     handlers.add(BackupOperations.CHECK, BackupHandlers::check);
     handlers.add(BackupOperations.DELETE, BackupHandlers::delete);
+    handlers.add(BackupOperations.HOLD, (request, context) -> {
+      String reason = Objects.requireNonNullElse(request.reason(), "");
+      Names.checkText("reason", reason);
+      return setHold(request.repository(), list -> list.select(request.name(), request.snapshot()), reason, context);
+    });
+    handlers.add(BackupOperations.RELEASE, (request, context) ->
+        setHold(request.repository(), list -> list.select(request.name(), request.snapshot()), null, context));
   }
 
   private static CreatedBackups create(CreateBackups request, OperationContext context)
       throws IOException {
     Destination to = Destinations.ofRepository(request.repository());
     RepositoryAccess.writable(context, to.name());
+    String keep = checkedKeep(request.keep());
+    Keep given = keep == null || keep.equals(RepositoryTarget.KEEP_ALL) ? null : Keep.parse(keep);
+    if (given != null && Boolean.FALSE.equals(request.confirmed())) {
+      BackupRetentions.requireHarmless(context, to, request.what(), given);
+    }
     List<Repository.Written> backups = new ArrayList<>();
     Transfers transfers =
         CopyHandlers.send(
@@ -82,8 +98,7 @@ public final class BackupHandlers {
                 false,
                 request.takeOver()),
             new RepositoryTarget.Options(
-                checkedKeep(request.keep()),
-                RepositoryHandlers.rate(request.rate()),
+                keep, RepositoryHandlers.rate(request.rate()),
                 true,
                 backups::add),
             context);
@@ -98,10 +113,9 @@ public final class BackupHandlers {
     }
     for (Repository.Written each : backups) {
       Manifest backup = each.backup().manifest();
-      if (each.stored().isNew() && backup.keep() != null && !backup.automatic()) {
-        warnings.add(
-            "the retention also applies to %s@%s, so it expires like any other backup"
-                .formatted(backup.name(), backup.snapshot()));
+      if (given != null && !given.equals(backup.keep())) {
+        warnings.add("%s keeps more than %s, because its schedule does; to keep less: varve vm protect %s --dest-keep %s"
+            .formatted(to, given, ShellWord.of(backup.name()), given));
       }
     }
     warnings.addAll(transfers.warnings());
@@ -131,11 +145,9 @@ public final class BackupHandlers {
       if (request.asOf() == null && !damaged.isEmpty()) {
         context.warn("the last check found these damaged: " + String.join(", ", damaged));
       }
-      return new BackupListing(
-          list.backups().stream()
-              .filter(matching(request.match()))
-              .map(BackupHandlers::of)
-              .toList(),
+      List<Backup> selected = list.backups().stream().filter(matching(request.match())).toList();
+      Map<String, List<String>> reasons = BackupRetentions.reasons(context, Destinations.ofRepository(request.repository()), repository, list, selected);
+      return new BackupListing(selected.stream().map(each -> of(each, reasons.getOrDefault(each.id(), List.of()))).toList(),
           list.damage());
     }
   }
@@ -217,6 +229,14 @@ public final class BackupHandlers {
     }
   }
 
+  /// @param reason null to release it
+  private static StoredBackup setHold(String name, Function<BackupList, Backup> selection, @Nullable String reason, OperationContext context) throws IOException {
+    Repositories.Entry entry = RepositoryAccess.writable(context, Destinations.ofRepository(name).name());
+    try (Repository repository = RepositoryAccess.open(context, entry)) {
+      return of(repository.setHold(selection.apply(repository.list()), reason));
+    }
+  }
+
   /// The status must not go on showing the deleted backup as the newest one.
   private static void recordLoss(Backup backup, String label, OperationContext context) {
     Copies copies = context.varve().copies();
@@ -245,6 +265,10 @@ public final class BackupHandlers {
   }
 
   private static StoredBackup of(Backup backup) {
+    return of(backup, List.of());
+  }
+
+  private static StoredBackup of(Backup backup, List<String> keptAs) {
     Manifest manifest = backup.manifest();
     ReplicaState state = manifest.state();
     return new StoredBackup(
@@ -258,6 +282,5 @@ public final class BackupHandlers {
         Objects.toString(manifest.keep(), null),
         state == null ? List.of() : state.missingDisks(),
         manifest.disks().stream().map(Manifest.Disk::name).toList(),
-        manifest.source());
-  }
+        manifest.source(), backup.hold(), manifest.expires(), keptAs); }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
+import io.varve.engine.model.SnapshotRemark;
+
 import io.varve.backup.ChunkCache;
 import io.varve.backup.DirectRead;
 import io.varve.backup.TrackingException;
@@ -55,9 +57,7 @@ public final class DirectBackup {
   public record Request(
       String vm,
       String name,
-      boolean automatic,
-      String description,
-      VmSnapshotSpec spec,
+      boolean automatic, SnapshotRemark remark, VmSnapshotSpec spec,
       boolean takeOver,
       boolean followed) {
 
@@ -72,7 +72,7 @@ public final class DirectBackup {
               .filter(Schedule::quiesce)
               .map(schedule -> new VmSnapshotSpec(true, false, schedule.freezeTimeout()))
               .orElse(VmSnapshotSpec.PLAIN);
-      return new Request(vm, name, true, "", spec, takeOver, followed);
+      return new Request(vm, name, true, SnapshotRemark.NONE, spec, takeOver, followed);
     }
   }
 
@@ -341,7 +341,7 @@ public final class DirectBackup {
 
   private DirectVms.Capture capture(@Nullable String since) throws IOException {
     try {
-      return session.capture(name, request.automatic, request.description, spec, since);
+      return session.capture(name, request.automatic, request.remark.text(), spec, since);
     } catch (VmStartedException | ScratchLimitException e) {
       throw e;
     } catch (VmException e) {
@@ -405,7 +405,7 @@ public final class DirectBackup {
     Destination to = pending.firstEntry().getKey();
     try {
       BackupTarget.Stored result =
-          pending.firstEntry().getValue().store(read.source(request.takeOver, settings.get(to)));
+          pending.firstEntry().getValue().store(read.source(request.takeOver, settings.get(to), request.remark.expires()));
       engine.stored(state, to.toString(), result.generation());
       stored.put(to, result);
       notes.addAll(result.notes());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
+import io.varve.engine.file.RepositoryFolder;
+
 import io.varve.backup.Repositories;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.RefusedException;
@@ -35,7 +37,7 @@ public record LocalDrive(Destination place, Presence presence, String add) {
             presence,
             switch (presence.state()) {
               case UNKNOWN -> "varve pool rescan " + path;
-              case BLANK -> "varve pool create NAME " + path;
+              case BLANK -> RepositoryFolder.isAt(presence.path()) ? "varve repo add NAME %s --password-file FILE".formatted(path) : "varve pool create NAME " + path;
               default -> "";
             }));
   }

@@ -178,14 +178,7 @@ final class RequestContext implements OperationContext, ProgressListener {
     return new SettingsCapture(this).of(vm, to, followed);
   }
 
-  @Override
-  public boolean isRuleDestination(String vm, String to) {
-    try {
-      return new PolicyResolver(this).isRuleDestination(vm, to);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
+  
 
   @Override
   public void replanProtection(String vm) throws IOException {

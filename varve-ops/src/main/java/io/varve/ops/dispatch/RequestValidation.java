@@ -70,6 +70,7 @@ final class RequestValidation {
     if (text.codePoints().anyMatch(c -> c == 0 || Character.getType(c) == Character.SURROGATE)) {
       throw invalid(field, "contains NUL or invalid Unicode", "Remove that character.");
     }
+    AmbiguousUnits.check(field.getName(), text);
     // Every address has a colon. Other invalid names are simply not found.
     if (field.getName().equals("vm")
         && text.contains(":")

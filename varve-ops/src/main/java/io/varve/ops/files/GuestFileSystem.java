@@ -28,6 +28,9 @@ import java.util.stream.Collectors;
 /// a volume, or no root file system is found, it is a path within one volume. A request that cannot
 /// work as given throws [ApiException].
 final class GuestFileSystem {
+  /// Begins the warning about a file system that a copy lacks.
+  static final String NOT_COPIED = "not copied: ";
+
   private final String snapshot;
   private final String path;
   private final Set<String> warnings;
@@ -211,10 +214,10 @@ final class GuestFileSystem {
     NavigableMap<String, GuestAttributes> attributes = top.attributes();
     List<String> leftOut = new ArrayList<>(top.leftOut());
     List<String> failures = new ArrayList<>(top.failures());
-    notFollowed.forEach(point -> warnings.add("not copied: the file system mounted at " + point));
+    notFollowed.forEach(point -> warnings.add(NOT_COPIED + "the file system mounted at " + point));
     for (ConfiguredMounts.Mount mount : configured) {
       if (!mount.contains(canonical)) {
-        (mount.optional() ? warnings : failures).add("not copied: " + mount.describe());
+        (mount.optional() ? warnings : failures).add(NOT_COPIED + mount.describe());
       }
     }
     for (var mount : tree.below(canonical).entrySet()) {
@@ -234,7 +237,7 @@ final class GuestFileSystem {
         part.attributes().forEach((below, each) -> attributes.put(relative + below, each));
       } catch (ApiException e) {
         (mount.getValue().isOptional() ? warnings : failures)
-            .add("not copied: " + e.problem().detail());
+            .add(NOT_COPIED + e.problem().detail());
       } catch (IOException e) {
         failures.add(point + ": " + MountedFiles.reason(e));
       }

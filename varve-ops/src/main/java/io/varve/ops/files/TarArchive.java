@@ -48,7 +48,15 @@ final class TarArchive {
     this.top = GuestFile.raw(name);
   }
 
-  void write() throws IOException {
+  /// @param omissions if there are any, they become a text file beside the top entry
+  void write(List<String> omissions) throws IOException {
+    if (!omissions.isEmpty()) {
+      String text = GuestFile.raw(String.join("\n", omissions) + "\n");
+      Header note = new Header(top + ".incomplete.txt");
+      note.mode = 0600;
+      note.write('0', "", text.length());
+      writePadded(text);
+    }
     add(copy.file(), "");
     out.write(zeros, 0, 2 * BLOCK);
   }

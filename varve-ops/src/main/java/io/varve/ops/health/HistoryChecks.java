@@ -37,7 +37,7 @@ import java.util.stream.Collectors;
 record HistoryChecks(OperationContext context, Inventory inventory, Findings found) {
   private static final int NAMED = 8;
   private static final int HORIZON_DAYS = 90;
-  private static final Keep SUGGESTED = Keep.parse("30d,12m");
+  private static final Keep SUGGESTED = Keep.parse("30d,12mo");
 
   private record Source(ScheduleSubject subject, String to) {}
 

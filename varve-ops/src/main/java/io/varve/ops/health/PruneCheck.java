@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.backup.OldVersions;
+
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
@@ -42,6 +44,14 @@ record PruneCheck(OperationContext context, Findings found) {
     boolean automatic = entry.settings().autoPrune();
     if (automatic && !AutoPrune.isResticInstalled(context.environment())) {
       blocked(entry, AutoPrune.NO_RESTIC);
+    }
+    OldVersions.Unexpired versions = new OldVersions(home, entry).last();
+    if (versions != null) {
+      add(FindingCode.PRUNE_BLOCKED, entry,
+              "its bucket keeps deleted objects as old versions, and " + (versions.unreadable() ? "its lifecycle rules cannot be read" : "no lifecycle rule expires them"),
+              FixCommand.manual("Add a lifecycle rule that expires noncurrent versions%s. The next upkeep reads it, with s3:GetLifecycleConfiguration."
+                  .formatted(RepositoryLocks.isLocked(entry) ? " after the lock period" : "")))
+          .urgentIf(versions.pruned() && !versions.unreadable());
     }
     if (drive == null && entry.settings().s3() == null) {
       // Nothing can be done about the space of an absent drive.

@@ -70,7 +70,7 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
         failures);
   }
 
-  private static void replace(
+  static void replace(
       OperationContext context,
       Predicate<Failure> outdated,
       @Nullable String pool,

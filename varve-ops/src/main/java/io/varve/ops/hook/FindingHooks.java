@@ -55,7 +55,7 @@ public final class FindingHooks {
       gone.forEach(each -> ended.add(new Open(hook.name(), each)));
       String problem =
           hook.on() == HookEvent.RESOLVED && !gone.isEmpty()
-              ? resolved(context, latest(gone)).run(hook)
+              ? resolved(context, latest(gone)).deliver(hook, problems::add)
               : null;
       if (problem == null) {
         open.removeAll(gone);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
+import java.util.function.Consumer;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.hook.Hook;
@@ -37,6 +39,7 @@ final class HookCall {
 
   private final OperationContext context;
   private final Map<String, Object> fields = new LinkedHashMap<>();
+ private boolean partlyDelivered;
 
   HookCall(OperationContext context, String event) {
     this.context = context;
@@ -71,14 +74,28 @@ final class HookCall {
         post(Objects.requireNonNull(hook.url()), hook.timeoutSeconds());
       }
       return null;
-    } catch (IOException e) {
-      return "hook '%s' failed: %s".formatted(hook.name(), e.getMessage());
+    } catch (IOException e) { partlyDelivered = e instanceof MailSender.PartialDeliveryException;
+ return "hook '%s' failed: %s".formatted(hook.name(), e.getMessage());
     } catch (TimeoutException _) {
       return "hook '%s' was stopped after %d s".formatted(hook.name(), hook.timeoutSeconds());
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       throw new CancellationException("a hook was interrupted");
     }
+  }
+
+  /// Like [#run], but a mail that has reached some recipients counts as delivered, so that they do
+  /// not get it again.
+  ///
+  /// @param refusals receives the failure of such a mail
+  @Nullable String deliver(Hook hook, Consumer<String> refusals) {
+    partlyDelivered = false;
+    String problem = run(hook);
+    if (problem == null || !partlyDelivered) {
+      return problem;
+    }
+    refusals.accept(problem);
+    return null;
   }
 
   /// Pipes are drained by threads, so a hook that leaves a process behind does not block.

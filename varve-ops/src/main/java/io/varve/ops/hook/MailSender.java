@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
+import java.util.stream.Collectors;
+
+import jakarta.mail.SendFailedException;
+import jakarta.mail.Address;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.hook.MailTarget;
@@ -47,6 +51,15 @@ record MailSender(MailTarget mail, @Nullable String password, String host) {
   private static final int SUBMISSION_PORT = 587;
   private static final int RELAY_PORT = 25;
 
+  /// The server has refused some recipients, and has accepted the message for the others.
+  static final class PartialDeliveryException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    PartialDeliveryException(String message, Throwable cause) {
+      super(message, cause);
+    }
+  }
+
   /// The library's timeouts cover neither name resolution nor a server that trickles.
   void send(String subject, String text, Instant now, long seconds)
       throws IOException, InterruptedException, TimeoutException {
@@ -59,9 +72,17 @@ record MailSender(MailTarget mail, @Nullable String password, String host) {
     try {
       delivery.get(seconds, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
-      throw new IOException(
-          mail.server() + ": " + explain(Objects.requireNonNull(e.getCause())), e);
+      Throwable cause = Objects.requireNonNull(e.getCause());
+      if (cause instanceof SendFailedException failed && addresses(failed.getValidSentAddresses()).findAny().isPresent()) {
+        String refused = Stream.concat(addresses(failed.getInvalidAddresses()), addresses(failed.getValidUnsentAddresses())).collect(Collectors.joining(", "));
+        throw new PartialDeliveryException("%s refused %s (%s); the other recipients got the mail".formatted(mail.server(), refused, explain(cause)), e);
+      }
+      throw new IOException(mail.server() + ": " + explain(cause), e);
     }
+  }
+
+  private static Stream<String> addresses(Address @Nullable [] all) {
+    return Stream.ofNullable(all).flatMap(Stream::of).map(Address::toString);
   }
 
   @SuppressWarnings("JavaUtilDate") // The library takes no other type.
@@ -96,8 +117,6 @@ record MailSender(MailTarget mail, @Nullable String password, String host) {
     URI server = URI.create(mail.server());
     boolean tls = server.getScheme().equals("smtps");
     boolean login = mail.user() != null;
-    // A mail server on this host usually has a self-signed certificate.
-    boolean local = server.getHost().matches("localhost|127(\\.\\d+){3}|\\[::1]");
     boolean required = !tls && (login || mail.ca() != null);
     Properties all = new Properties();
     BiConsumer<String, Object> set =
@@ -111,9 +130,14 @@ record MailSender(MailTarget mail, @Nullable String password, String host) {
     set.accept("localhost", host);
     set.accept("auth", login);
     set.accept("ssl.enable", tls);
-    set.accept("ssl.checkserveridentity", true);
+    // Encryption that the server need not offer proves nothing, so any certificate will do.
+    set.accept("ssl.checkserveridentity", tls || required);
+    if (!tls && !required) {
+      set.accept("ssl.trust", "*");
+    }
+    set.accept("sendpartial", true);
     set.accept("socketFactory.fallback", false);
-    set.accept("starttls.enable", required || (!tls && !local));
+    set.accept("starttls.enable", !tls);
     set.accept("starttls.required", required);
     // The message has been accepted by then.
     set.accept("quitwait", false);

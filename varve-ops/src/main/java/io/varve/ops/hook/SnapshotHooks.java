@@ -1,6 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
+import java.io.Closeable;
+import io.varve.engine.file.HangGuard;
+import java.io.IOException;
+import io.varve.engine.text.Names;
+import org.jspecify.annotations.Nullable;
+import io.varve.ops.Problems;
+import io.varve.engine.view.VmDirectory;
+
 import io.varve.api.ApiException;
 import io.varve.api.hook.Hook;
 import io.varve.api.hook.HookEvent;
@@ -18,11 +26,12 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/// Runs the home's hooks around each snapshot of a schedule or of replication. In a cluster they
+/// Runs the home's hooks around each snapshot of a VM, a schedule or replication. In a cluster they
 /// run on the host of the disks.
 public final class SnapshotHooks implements Schedules.Hooks {
   private final OperationContext context;
   private final List<Hook> hooks;
+ private final PendingHooks pending;
   private final Function<RunHooks, Optional<HookResults>> otherHost;
 
   /// @param unreadable receives the reason for each hook that cannot be run
@@ -33,6 +42,7 @@ public final class SnapshotHooks implements Schedules.Hooks {
       Function<RunHooks, Optional<HookResults>> otherHost) {
     this.otherHost = otherHost;
     this.context = context;
+ this.pending = new PendingHooks(context.home());
     this.hooks = new HookStore(context.home()).list(unreadable);
   }
 
@@ -45,14 +55,67 @@ public final class SnapshotHooks implements Schedules.Hooks {
     return new HookResults(failures, results.required());
   }
 
+  /// Runs the hooks around a command's snapshot of some VMs. A hook's own command runs none.
+  ///
+  /// @throws RefusedException also if the snapshot was taken, and a hook has failed
+  public static <T> T around(OperationContext context, List<String> vms, String snapshot, HangGuard.Body<T> action) throws IOException {
+    List<String> failures = new ArrayList<>();
+    SnapshotHooks hooks = new SnapshotHooks(context, context::warn, _ -> Optional.empty());
+    if (hooks.hooks.isEmpty() || context.environment().containsKey("VARVE_HOOK_SNAPSHOT")) {
+      return action.run();
+    }
+    Names.check("snapshot", snapshot);
+    List<Schedules.Target> begun = new ArrayList<>();
+    T result;
+    boolean taken = false;
+    try {
+      for (String vm : vms) {
+        List<String> disks = Names.isValid(vm) ? context.internals().vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of()) : List.of();
+        begun.add(new Schedules.Target(vm.replaceFirst(".*#", ""), disks, snapshot));
+        hooks.before(begun.getLast(), failures::add);
+      }
+      result = action.run();
+      taken = true;
+    } finally {
+      for (Schedules.Target target : begun) {
+        hooks.after(target, taken, taken ? failures::add : context::warn);
+      }
+    }
+    if (!failures.isEmpty()) {
+      throw new RefusedException(ProblemCode.NOT_ALLOWED_HERE,
+          "@%s was taken, but %s".formatted(snapshot, String.join("; ", failures)), "List the hooks: varve hook list");
+    }
+    return result;
+  }
+
+  /// Runs the after hooks of the snapshots whose process was killed.
+  public void finishAbandoned(Consumer<String> failures) throws IOException {
+    pending.drain(request -> run(request, failures));
+  }
+
   @Override
   public void before(Schedules.Target target, Consumer<String> failures) {
-    run(new RunHooks(target.vm(), target.disks(), target.snapshot(), null), failures);
+    try {
+      if (!matching(request(target, false)).isEmpty()) {
+        pending.add(request(target, false));
+      }
+    } catch (IOException e) {
+      context.warn("the after hooks would not run if this process were killed: " + Problems.of(e).detail());
+    }
+    run(request(target, null), failures);
   }
 
   @Override
   public void after(Schedules.Target target, boolean taken, Consumer<String> failures) {
-    run(new RunHooks(target.vm(), target.disks(), target.snapshot(), taken), failures);
+    try (Closeable _ = () -> pending.remove(request(target, false))) {
+      run(request(target, taken), failures);
+    } catch (IOException e) {
+      failures.accept("the after hooks may run again: " + Problems.of(e).detail());
+    }
+  }
+
+  private static RunHooks request(Schedules.Target target, @Nullable Boolean taken) {
+    return new RunHooks(target.vm(), target.disks(), target.snapshot(), taken);
   }
 
   private void run(RunHooks request, Consumer<String> failures) {

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.json;
 
+import io.varve.api.ApiException;
+
 import io.varve.engine.text.Count;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// Warnings about the unit `m`, which is a month in a retention rule and a minute everywhere else.
+/// The unit `m` is a month in a retention rule and a minute everywhere else. It is refused where it
+/// decides about deleting, and otherwise gets a warning.
 public final class AmbiguousUnits {
   private static final String NUMBER = "(?<!\\d)(\\d{1,9})\\s*";
   private static final Pattern BARE_M = Pattern.compile(NUMBER + "m(?![a-z])");
@@ -24,13 +27,32 @@ public final class AmbiguousUnits {
   /// requests.
   public static Optional<String> ofField(String name, String text) {
     return switch (name) {
-      case "expires", "olderThan", "grace", "undeleteFor", "lock", "timeout", "freezeTimeout" ->
-          ofDuration(text);
+      case "timeout", "freezeTimeout" -> ofDuration(text);
       case "every", "testBoot" -> ofDuration(text.toLowerCase(Locale.ROOT));
       case "away" -> ofDuration(text.substring(text.lastIndexOf('=') + 1));
-      case "keep", "destKeep" -> ofRetention(text.toLowerCase(Locale.ROOT));
+      case "keep", "destKeep" -> ofMinutes(text.toLowerCase(Locale.ROOT));
       default -> Optional.empty();
     };
+  }
+
+  /// @throws ApiException if a field that decides about deleting has an ambiguous `m`
+  public static void check(String name, String text) {
+    Matcher bare = BARE_M.matcher(text.toLowerCase(Locale.ROOT));
+    if (!bare.find()) {
+      return;
+    }
+    long count = Long.parseLong(bare.group(1));
+    String cure =
+        switch (name) {
+          case "expires", "olderThan", "grace", "undeleteFor", "lock" ->
+              ofDuration(text).isEmpty() ? null : "write %dmin for minutes, or %dmo for months".formatted(count, count);
+          case "keep", "destKeep" ->
+              DAYS_OR_LONGER.matcher(text.toLowerCase(Locale.ROOT)).find() ? null : "write %dmo for months, or %d for the last %d".formatted(count, count, count);
+          default -> null;
+        };
+    if (cure != null) {
+      throw ApiException.usage("`%s`: the m in '%s' is ambiguous".formatted(name, text), cure);
+    }
   }
 
   /// The warning for a duration, an interval or a relative time.
@@ -45,21 +67,12 @@ public final class AmbiguousUnits {
             .formatted(count, Count.of(count, "minute"), count, count, Count.of(count, "month")));
   }
 
-  private static Optional<String> ofRetention(String text) {
-    Matcher minutes = MINUTES.matcher(text);
-    if (minutes.find()) {
-      long count = Long.parseLong(minutes.group(1));
-      return Optional.of(
-          "a retention counts snapshots: %dmin keeps the last %d, whatever their age"
-              .formatted(count, count));
-    }
-    Matcher bare = BARE_M.matcher(text);
-    if (!bare.find() || DAYS_OR_LONGER.matcher(text).find()) {
+  private static Optional<String> ofMinutes(String retention) {
+    Matcher minutes = MINUTES.matcher(retention);
+    if (!minutes.find()) {
       return Optional.empty();
     }
-    long count = Long.parseLong(bare.group(1));
-    return Optional.of(
-        "%dm in a retention keeps one snapshot a month, for %s; write %dmo"
-            .formatted(count, Count.of(count, "month"), count));
+    long count = Long.parseLong(minutes.group(1));
+    return Optional.of("a retention counts snapshots: %dmin keeps the last %d, whatever their age".formatted(count, count));
   }
 }

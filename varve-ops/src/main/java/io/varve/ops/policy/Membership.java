@@ -121,7 +121,8 @@ public record Membership(
     if (records.mirrors() != null && records.mirrors().bitmaps()) {
       parts.add("bitmaps");
     }
-    return String.join(" ", parts);
+    // It wrote the months of a retention as `m`.
+    return String.join(" ", parts).replaceAll("(keep=\\S*\\d)mo", "$1m");
   }
 
   /// True if the rule has nothing to set: the VM overrides everything, or has no schedule.

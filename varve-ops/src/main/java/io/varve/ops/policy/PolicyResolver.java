@@ -219,15 +219,6 @@ public record PolicyResolver(OperationContext context) {
         domain);
   }
 
-  /// See [OperationContext#isRuleDestination].
-  public boolean isRuleDestination(String vm, String to) throws IOException {
-    Membership membership =
-        HostRules.all(context.home()).stream().anyMatch(rule -> rule.to().contains(to))
-            ? of(vm, false).membership()
-            : null;
-    return membership != null && !membership.ended() && membership.rule().to().contains(to);
-  }
-
   /// The same subject, once its VM is known.
   public Resolved withVm(Resolved subject, String vm) {
     return resolved(vm, records(vm), subject.membership, subject.domain);

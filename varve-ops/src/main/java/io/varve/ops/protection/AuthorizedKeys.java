@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.engine.text.Names;
+import io.varve.ops.repository.RepositoryAccess;
+
 import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
@@ -17,10 +20,10 @@ final class AuthorizedKeys {
   /// The first lets this host send. The second is for restores, with a key that is kept elsewhere.
   /// They use the spellings that the manual shows for ssh keys.
   ///
-  /// They name no `--sender`. A key with one cannot read a replica that was sent without it, or
-  /// under another name, and this host does not know how its key is restricted now.
+  /// Their `--sender` keeps the hosts that share a pool from reading each other's replicas.
   static List<String> lines(OperationContext context, Destination to) throws IOException {
-    String line = "restrict,command=\"varve %s %s\" %s";
+    String sender = RepositoryAccess.environment(context).host().replaceAll("[^A-Za-z0-9.-]", "-");
+    String line = "restrict,command=\"varve %s %s --sender " + (Names.isValid(sender) ? sender : "HOST") + "\" %s";
     return List.of(
         line.formatted("disk receive", to.name(), publicKey(context)),
         line.formatted("copy serve", to.name(), "PUBLIC-KEY-FOR-RESTORES"));

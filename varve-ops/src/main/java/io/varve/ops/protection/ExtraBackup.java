@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.health.CommandFailures;
+import io.varve.engine.replica.Destination;
+
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.SendDisks;
@@ -116,23 +119,20 @@ final class ExtraBackup {
     }
     Run result = run.soFar().orElseThrow();
     // The tab or the terminal may be gone.
-    Notifier.send(
-            context,
-            result.vms().stream()
-                .flatMap(vm ->
-                    vm.messages().stream()
-                        .filter(each -> each.level() == RunMessage.Level.ERROR)
-                        .limit(1)
-                        .map(each ->
-                            new Failure(
-                                EventSubject.vm(vm.name()),
-                                FailureCause.of(FailureCause.Step.SNAPSHOT).at(result.id()),
-                                each.text(),
-                                Objects.toString(each.cure(), ""))))
-                .toList())
-        .forEach(context::warn);
+    Notifier.send(context, failures(result, FailureCause.of(FailureCause.Step.SNAPSHOT).at(result.id()))).forEach(context::warn);
+    CommandFailures.record(context, CommandFailures.BACKUP, result.vms().stream().map(RunVm::name).toList(), failures(result, CommandFailures.BACKUP));
     return new HostBackup(
         result.vms().stream().allMatch(vm -> vm.state().hasSucceeded()), result.id(), result.vms());
+  }
+
+  /// The first error of each VM.
+  private static List<Failure> failures(Run result, FailureCause cause) {
+    return result.vms().stream()
+        .flatMap(vm -> vm.messages().stream()
+            .filter(each -> each.level() == RunMessage.Level.ERROR)
+            .limit(1)
+            .map(each -> new Failure(EventSubject.vm(vm.name()), cause, each.text(), Objects.toString(each.cure(), ""))))
+        .toList();
   }
 
   /// Fails the VMs that the rule covers, and that are not backed up as it demands.
@@ -206,16 +206,17 @@ final class ExtraBackup {
       }
     }
     connected.forEach(to -> attempt(vm, to, () -> send(vm, to)));
-    if (connected.isEmpty()) {
-      if (!values(policy, ProtectionSetting.DIRECT).isEmpty()) {
-        throw DirectUpkeep.unreachable(
-            vm,
-            context.internals().vmDirectory().destinations(vm).stream()
-                .map(Destinations::parse)
-                .toList());
-      }
-      snapshot(vm, !values(policy, ProtectionSetting.QUIESCE).isEmpty());
+    if (!connected.isEmpty()) {
+      return;
     }
+    List<Destination> all = context.internals().vmDirectory().destinations(vm).stream().map(Destinations::parse).toList();
+    if (!values(policy, ProtectionSetting.DIRECT).isEmpty()) {
+      throw DirectUpkeep.unreachable(vm, all);
+    }
+    snapshot(vm, !values(policy, ProtectionSetting.QUIESCE).isEmpty());
+    throw ProtectionPlan.failure(
+        "it got only a snapshot on this host, because " + (all.isEmpty() ? "it has no destination" : "none of its destinations is connected"),
+        all.isEmpty() ? "Add one: varve vm protect --all --to repo::NAME" : "Connect and mount a drive.");
   }
 
   /// A transfer takes a snapshot if the VM has changed, and reports to the run.

@@ -98,14 +98,10 @@ final class HistorySteps {
         context.varve(), context.internals().vmSchedules().stored(plan.vm()));
   }
 
-  /// The rules that a destination applies to this VM now. Those of another host are not known.
-  private List<Keep> ownRules(Destination to) throws IOException {
+  /// The rules of a VM's replicas on this host. A repository keeps at least what the VM does.
+  private List<Keep> ownRules(Destination to) {
     if (isAway(to)) {
       return List.of();
-    }
-    if (to.isRepository()) {
-      Keep recorded = StoredBackups.read(gate, to, null).recorded();
-      return recorded == null ? List.of() : List.of(recorded);
     }
     ReplicaRetention replicas = replicas();
     return !to.isLocalPool()

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.peer.Destinations;
+import io.varve.ops.copy.ReplicaSchedules;
+import io.varve.ops.retention.RetentionChange;
+import io.varve.ops.schedule.ScheduleHandlers;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.api.schedule.SetSchedule;
+
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.RetentionEffect;
 import io.varve.engine.CancelledException;
@@ -65,7 +72,7 @@ final class RetentionEffects {
     if (newKeep || (before.history().offload() && !history.offload())) {
       VmSchedules.Expiry own = context.internals().vmSchedules().expiry(disks, keep);
       if (newKeep ? own.stored() > 0 : own.deleted() > 0) {
-        report(null, keep, own);
+        report(null, before.schedule() == null ? Keep.NONE : before.schedule().keep(), keep, own);
       }
     }
     if (limit != null && !destinations.isEmpty() && isLess(limit, keep)) {
@@ -81,11 +88,10 @@ final class RetentionEffects {
       if (limit != null && !to.isRemotePool()) {
         limit(to, limit, isNew, away);
       } else if (history.destKeep() == null && !away) {
-        if (to.isLocalPool()) {
-          ownOfReplicas(to);
-        } else if (to.isRepository() && (isNew || newKeep)) {
-          ownOfRepository(to, destinations.size() == 1);
-        }
+        if (to.isLocalPool()) { ownOfReplicas(to, newKeep); } } }
+    for (String to : before.to()) {
+      if (!destinations.contains(Destinations.parse(to))) {
+        plan.retention.add(new RetentionEffect(to, keep.toString(), 0, 0, null, to + " is no longer a destination, and gets no further states", 0, true));
       }
     }
     return longer;
@@ -140,7 +146,7 @@ final class RetentionEffects {
     Keep retention =
         gate.retention(to, expiry.stored() == 0 ? null : stored.longest(disks, to), limit);
     if (retention.equals(limit)) {
-      report(to, limit, expiry);
+      report(to, stored.longest(disks, to), limit, expiry);
     } else {
       keeps(to, retention, limit);
     }
@@ -154,7 +160,7 @@ final class RetentionEffects {
       if (!retention.equals(limit)) {
         keeps(to, retention, limit);
       } else if (changes || !limit.equals(Objects.requireNonNullElse(backups.recorded(), limit))) {
-        report(to, limit, backups.expiry());
+        report(to, Objects.requireNonNullElse(backups.recorded(), limit), limit, backups.expiry());
       }
     } catch (CancelledException e) {
       throw e;
@@ -172,40 +178,29 @@ final class RetentionEffects {
   }
 
   private void uncounted(Destination to, Keep limit, String text) {
-    add(new RetentionEffect(to.toString(), limit.toString(), 0, null, null, text));
+    add(new RetentionEffect(to.toString(), limit.toString(), 0, null, null, text, 0, true));
   }
 
-  private void ownOfReplicas(Destination to) {
+  /// A longer retention extends the schedule of a replica. That of its pool also applies to other
+  /// VMs, so it stays.
+  private void ownOfReplicas(Destination to, boolean newKeep) {
     ReplicaRetention stored = replicas();
-    disks.stream()
-        .flatMap(disk -> stored.schedule(stored.address(disk, to)).stream())
-        .filter(each -> isLess(each.keep(), keep))
-        .forEach(each ->
-            warn(
-                to,
-                each.keep(),
-                "varve schedule set %s --keep %s"
-                    .formatted(each.subject().argument(), each.keep().union(keep))));
-  }
-
-  /// @param only otherwise the advice would change other destinations too, so it starts as a dry
-  ///   run
-  private void ownOfRepository(Destination to, boolean only) {
-    try {
-      Keep own = StoredBackups.read(gate, to, null).recorded();
-      if (own != null && isLess(own, keep)) {
-        warn(
-            to,
-            own,
-            "varve vm protect %s --dest-keep %s%s"
-                .formatted(plan.vm(), own.union(keep), only ? "" : " --dry-run"));
+    for (String disk : disks) {
+      Schedule there = stored.schedule(stored.address(disk, to)).orElse(null);
+      if (there == null || !isLess(there.keep(), keep)) {
+        continue;
       }
-    } catch (CancelledException e) {
-      throw e;
-    } catch (IOException | VarveException e) {
-      plan.notes.add(
-          "%s has its own retention, which cannot be read: %s"
-              .formatted(to, Problems.of(e).detail()));
+      Keep both = there.keep().union(keep);
+      String what = there.subject().argument();
+      if (newKeep && there.subject().kind() == ScheduleSubject.Kind.DISK && new ReplicaSchedules(context, plan.vm(), to).hasReplica(disk)) {
+        String text = "%s also keeps %s".formatted(there.subject().name(), keep.words());
+        plan.attempt(ProtectionPart.RETENTION, text, () -> {
+          ScheduleHandlers.set(new SetSchedule(what, both.toString(), null, null, null, null, null), context);
+          return text;
+        });
+      } else {
+        warn(to, there.keep(), "varve schedule set %s --keep %s".formatted(what, both));
+      }
     }
   }
 
@@ -216,18 +211,17 @@ final class RetentionEffects {
   }
 
   /// @param to null for the VM itself
-  private void report(@Nullable Destination to, Keep rule, VmSchedules.Expiry expiry) {
+  /// @param former [Keep#NONE] if it kept everything
+ private void report(@Nullable Destination to, Keep former, Keep rule, VmSchedules.Expiry expiry) {
     Instant now = context.clock().instant();
-    Instant oldest = expiry.oldestKept();
+    RetentionChange change = new RetentionChange(former, rule, after.every(), expiry, now);
+ Instant oldest = expiry.kept().isEmpty() ? null : expiry.kept().getFirst();
     boolean backups = to != null && to.isRepository();
     String noun = backups ? "backup" : "snapshot";
     List<String> facts = new ArrayList<>();
     if (oldest != null) {
       facts.add(
-          "deletes %d of %s, and the oldest that stays is %s old"
-              .formatted(
-                  expiry.deleted(),
-                  Count.of(expiry.stored(), noun),
+          "%s, and the oldest that stays is %s old".formatted(change.describe(noun),
                   age(Duration.between(oldest, now))));
     }
     Duration reach = RetentionTimeline.reach(rule, after.every(), now);
@@ -242,7 +236,7 @@ final class RetentionEffects {
             expiry.deleted(),
             oldest,
             "%s: retention %s %s"
-                .formatted(to == null ? "the VM" : to, rule, String.join("; it ", facts))));
+                .formatted(to == null ? "the VM" : to, rule, String.join("; it ", facts)), change.deletedSoon(), change.isDestructive()));
   }
 
   private void add(RetentionEffect effect) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.retention.BackupForecast;
+
 import io.varve.backup.Backup;
 import io.varve.backup.BackupExpiry;
 import io.varve.backup.Inventory;
@@ -30,7 +32,7 @@ record StoredBackups(@Nullable Keep recorded, @Nullable Keep retention, VmSchedu
       throws IOException {
     UUID id = gate.context().internals().vmDirectory().id(gate.vm()).orElse(null);
     if (id == null) {
-      return new StoredBackups(null, policy, new VmSchedules.Expiry(0, 0, null));
+      return new StoredBackups(null, policy, VmSchedules.Expiry.NONE);
     }
     try (Repository repository =
         RepositoryAccess.open(gate.context(), Destinations.repository(to), null)) {
@@ -38,24 +40,9 @@ record StoredBackups(@Nullable Keep recorded, @Nullable Keep retention, VmSchedu
       Inventory.Rule rule = repository.rule(id, history);
       Keep recorded = rule == null ? null : Objects.requireNonNullElse(rule.keep(), Keep.NONE);
       Keep retention = policy == null ? null : gate.retention(to, recorded, policy);
-      List<Backup> expired =
-          retention == null || retention.isNone()
-              ? List.of()
-              : repository.expired(
-                  history,
-                  new BackupExpiry(
-                      retention,
-                      gate.safeguards(to),
-                      ZoneId.systemDefault(),
-                      gate.countsEachBackup(to, recorded, retention)));
-      Instant oldest =
-          history.stream()
-              .filter(each -> !expired.contains(each))
-              .map(each -> each.taken())
-              .min(Comparator.naturalOrder())
-              .orElse(null);
-      return new StoredBackups(
-          recorded, retention, new VmSchedules.Expiry(history.size(), expired.size(), oldest));
+      Keep applied = Objects.requireNonNullElse(retention, Keep.NONE);
+      BackupExpiry expiry = new BackupExpiry(applied, gate.safeguards(to), ZoneId.systemDefault(), gate.countsEachBackup(to, recorded, applied));
+      return new StoredBackups(recorded, retention, BackupForecast.of(repository, history, expiry));
     }
   }
 }

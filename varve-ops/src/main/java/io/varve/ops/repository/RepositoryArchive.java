@@ -85,7 +85,7 @@ public record RepositoryArchive(OperationContext context, SelectedBackup source)
       // The caller has the images locked.
       saved =
           repository.save(
-              new DirectRead(state, ChunkCache.EMPTY, null, _ -> {}).source(false, null));
+              new DirectRead(state, ChunkCache.EMPTY, null, _ -> {}).source(false, null, null));
     }
     return RepositoryAccess.read(context, source.repository(), null, Set.of(saved.id()));
   }

@@ -220,8 +220,8 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     };
   }
 
-  /// The rule is stored in the backups, so that it follows a VM to another host. That of `vm
-  /// protect` is a minimum, because the VM's own retention relies on it.
+  /// The rule is stored in the backups, so that it follows a VM to another host. Without
+  /// `destKeep`, a destination of the VM keeps at least what its schedule does.
   private @Nullable Keep keep(Source source, Inventory.@Nullable Rule previous) {
     Schedule schedule = scheduleOf(source);
     String text = options.keep;
@@ -245,42 +245,14 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
                   .retention(to, recorded, policy);
       return keep.isNone() ? null : keep;
     }
-    Keep needed =
-        schedule != null && schedule.history().offload() && isFollowed(schedule)
-            ? schedule.keep()
-            : Keep.NONE;
-    if (given != null && !given.covers(needed)) {
-      throw new RefusedException(
-          ProblemCode.CONFLICT,
-          "VM '%s' relies on its backups to keep %s".formatted(source.name(), needed),
-          "Use --keep %s, or shorten both: varve vm protect %s --keep %s --dest-keep %s"
-              .formatted(given.union(needed), source.name(), given, given));
+    Keep own = text != null ? given : previous != null ? previous.keep() : null;
+    if (schedule == null || schedule.keep().isNone()) {
+      return own;
     }
-    if (given != null && !requiredByRule(schedule, given).isNone()) {
-      throw new RefusedException(
-          ProblemCode.CONFLICT,
-          "the rule for all domains keeps more backups of VM '%s' than %s"
-              .formatted(source.name(), given),
-          "Use --keep " + given.union(requiredByRule(schedule, given)));
+    if (text == null && previous == null) {
+      return schedule.keep();
     }
-    if (text != null) {
-      return given;
-    }
-    if (previous != null) {
-      Keep current = previous.keep();
-      Keep least = current == null ? needed : needed.union(requiredByRule(schedule, current));
-      return current == null || current.covers(least) ? current : current.union(least);
-    }
-    return schedule == null || schedule.keep().isNone() ? null : schedule.keep();
-  }
-
-  /// The rule's destinations keep all that the VM does. [Keep#NONE] if `keep` is enough.
-  private Keep requiredByRule(@Nullable Schedule schedule, Keep keep) {
-    return schedule == null
-            || keep.covers(schedule.keep())
-            || !context.isRuleDestination(schedule.subject().name(), to.toString())
-        ? Keep.NONE
-        : schedule.keep();
+    return own == null || own.covers(schedule.keep()) || !isFollowed(schedule) ? own : own.union(schedule.keep());
   }
 
   private boolean isFollowed(Schedule schedule) {

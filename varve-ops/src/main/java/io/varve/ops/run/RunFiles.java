@@ -41,32 +41,13 @@ record RunFiles(Path folder) {
     return folder.resolve(id + suffix);
   }
 
-  private static long position(String id) {
-    return Long.parseLong(Sha256.hex(id).substring(0, 15), 16);
-  }
-
   /// Null if another process or request has it.
   @Nullable Closeable tryLock(String id) throws IOException {
-    AtomicFile.createFolder(folder);
-    Fd file = Fd.open(folder.resolve("lock"), 0666, OpenFlag.WRITE, OpenFlag.CREATE);
-    boolean held = false;
-    try {
-      held = new FileLocks(file).tryExclusive(position(id), 1);
-      return held ? file : null;
-    } finally {
-      if (!held) {
-        file.close();
-      }
-    }
+    return new NamedLocks(folder).tryLock(id);
   }
 
   boolean isAlive(String id) throws IOException {
-    if (Files.notExists(folder.resolve("lock"))) {
-      return false;
-    }
-    try (Fd file = Fd.open(folder.resolve("lock"), 0)) {
-      return new FileLocks(file).heldElsewhere(position(id), 1);
-    }
+    return new NamedLocks(folder).isHeld(id);
   }
 
   List<String> ids() throws IOException {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.schedule;
 
+import io.varve.backup.OldVersions;
+
 import io.varve.api.Permission;
 import io.varve.backup.ReadBack;
 import io.varve.backup.Repositories;
@@ -38,7 +40,11 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
       attempt(FailureCause.Step.SCRUB, () -> verify(home, entry, backUp));
     }
     if (entry.settings().autoPrune() && !DirectTransfers.isFirstBackupUnfinished(context, to)) {
-      attempt(FailureCause.Step.PRUNE, () -> prune(entry));
+      attempt(FailureCause.Step.PRUNE, () -> prune(entry)); }
+    OldVersions versions = new OldVersions(home, entry);
+    if (context.caller().has(Permission.ADMINISTER) && versions.last() != null) {
+      // The bucket may have got its lifecycle rule.
+      attempt(FailureCause.Step.PRUNE, () -> versions.check(RepositoryAccess.environment(context), false));
     }
   }
 
@@ -88,7 +94,8 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
   private void prune(Repositories.Entry entry) throws IOException {
     Long bytes = RepositoryAccess.autoPrune(context, entry).runIfDue();
     if (bytes != null) {
-      note("pruned and checked; %s freed".formatted(ByteSize.human(bytes)));
+      boolean billed = new OldVersions(RepositoryAccess.of(context), entry).check(RepositoryAccess.environment(context), bytes > 0);
+      note("pruned and checked; %s %s".formatted(ByteSize.human(bytes), billed ? "deleted, which the bucket keeps as old versions until a lifecycle rule expires them" : "freed"));
     }
   }
 

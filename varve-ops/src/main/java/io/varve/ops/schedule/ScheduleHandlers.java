@@ -89,9 +89,11 @@ public final class ScheduleHandlers {
             .findFirst()
             .orElse(null);
     HistoryPolicy former = before == null ? HistoryPolicy.NONE : before.history();
-    Schedule after =
-        schedules.set(
-            merged(request, subject, before).withHistory(history == null ? former : history));
+    Schedule wanted = merged(request, subject, before);
+    if (Boolean.FALSE.equals(request.confirmed()) && !wanted.keep().isNone()) {
+      ScheduleChange.requireHarmless(context, wanted);
+    }
+    Schedule after = schedules.set(wanted.withHistory(history == null ? former : history));
     if (before == null) {
       UpkeepRecord.write(context, false);
     }

@@ -104,6 +104,8 @@ final class UpkeepTask {
     try (work) {
       if (!dryRun) {
         settleRuns();
+        // The schedules report the hooks that are unreadable.
+ attempt("hooks", () -> SharedUpkeep.snapshotHooks(context, _ -> {}).finishAbandoned(log::hookFailed));
         attempt("settings", this::refreshSettings);
       }
       if (pool == null) {

@@ -59,7 +59,7 @@ public final class BackgroundChecksums {
     }
     PoolScrubber.Outcome outcome =
         new PoolScrubber(context, spec(pool, schedule).withOlderThan(schedule.every()))
-            .run(schedule.repair(), null, false);
+            .run(true, null, false);
     List<String> notes = new ArrayList<>(outcome.busy());
     if (outcome.result().verified() > 0) {
       notes.addFirst("scrubbed " + Count.of(outcome.result().verified(), "file"));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.scrub;
 
+import io.varve.engine.model.CopyView;
+
 import io.varve.api.scrub.DamagedFile;
 import io.varve.api.scrub.PoolScrub;
 import io.varve.engine.integrity.Damage;
@@ -97,22 +99,25 @@ final class PoolScrubber {
 
   /// A named pool may have replicas of this one, or its originals.
   private List<ReplicaBlocks.Place> places(@Nullable Destination from) {
-    return from == null
-        ? replicas().stream().map(each -> new ReplicaBlocks.Place(each, false)).toList()
+    return from == null ? related()
         : from.isRepository()
             ? List.of(new ReplicaBlocks.Place(from, false))
             : List.of(new ReplicaBlocks.Place(from, false), new ReplicaBlocks.Place(from, true));
   }
 
-  /// Local ones first.
-  private List<Destination> replicas() {
-    return context.varve().copies().list((_, why) -> context.warn(why.reason())).stream()
+  /// The local sources of the pool's replicas, and then the replicas of its disks, local ones first.
+  private List<ReplicaBlocks.Place> related() {
+    List<CopyView> copies = context.varve().copies().list((_, why) -> context.warn(why.reason()));
+    Destination pool = Destinations.parse(spec.pool());
+    Stream<ReplicaBlocks.Place> sources = copies.stream()
+        .filter(copy -> Destinations.parse(copy.to()).withoutDisk().equals(pool))
+        .map(copy -> new ReplicaBlocks.Place(Destinations.parse(Addresses.pool(copy.disk())), true));
+    Stream<ReplicaBlocks.Place> replicas = copies.stream()
         .filter(copy -> Addresses.pool(copy.disk()).equals(spec.pool()))
-        .map(copy -> Destinations.parse(copy.to()))
-        .map(to -> to.withoutDisk())
-        .distinct()
+        .map(copy -> Destinations.parse(copy.to()).withoutDisk())
         .sorted(Comparator.comparing(to -> !to.isLocalPool()))
-        .toList();
+        .map(to -> new ReplicaBlocks.Place(to, false));
+    return Stream.concat(sources, replicas).distinct().toList();
   }
 
   static List<DamagedFile> files(String pool, List<Damage> damage) {

@@ -132,7 +132,7 @@ public final class ScrubHandlers {
         status.oldestVerified(),
         schedule == null ? null : TimeSpan.text(schedule.every()),
         schedule == null ? null : schedule.bytesPerSecond(),
-        schedule != null && schedule.repair(),
+        schedule != null,
         PoolScrubber.files(pool, status.damage()));
   }
 
@@ -154,7 +154,7 @@ public final class ScrubHandlers {
       try {
         schedule =
             new ScrubSchedule(
-                TimeSpan.parse(request.every()), rate(request.rate()), request.repair());
+                TimeSpan.parse(request.every()), rate(request.rate()));
       } catch (IllegalArgumentException e) {
         throw ApiException.usage("`every`: " + e.getMessage(), "give a time such as 30d, or never");
       }

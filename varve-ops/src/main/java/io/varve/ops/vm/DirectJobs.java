@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import java.time.temporal.ChronoUnit;
+import java.time.Instant;
+
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DeleteVmSnapshot;
@@ -52,31 +55,26 @@ final class DirectJobs extends MirrorJobs {
           "Omit --exclude. To leave a disk out of all backups: varve vm protect %s --exclude DEVICE"
               .formatted(vm));
     }
-    if (spec.memory() || spec.kind() == SnapshotKindChoice.COMPUTE || remark.expires() != null) {
+    if (spec.memory() || spec.kind() == SnapshotKindChoice.COMPUTE ) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "VM '%s' is backed up directly, so its snapshot is a backup, which has no memory, kind or expiry of its own"
+          "VM '%s' is backed up directly, so its snapshot is a backup, which has no memory or kind"
               .formatted(vm),
-          "To move its disks into a pool first, add --adopt. Or omit --memory, --kind and"
-              + " --expires.");
+          "To move its disks into a pool first, add --adopt. Or omit --memory and --kind.");
     }
     try (DirectUpkeep backups = new DirectUpkeep(context)) {
       return describe(
-          vm,
-          spec,
-          backups.backUp(
+          vm, spec, remark.expires(), backups.backUp(
               new DirectBackup.Request(
                   vm,
                   Names.check("snapshot", request.name()),
-                  false,
-                  remark.text(),
-                  spec,
+                  false, remark, spec,
                   false,
                   true)));
     }
   }
 
-  private TakenVmSnapshot describe(String vm, VmSnapshotSpec spec, DirectBackup.Result result) {
+  private TakenVmSnapshot describe(String vm, VmSnapshotSpec spec, @Nullable Instant expires, DirectBackup.Result result) {
     String where =
         result.stored().keySet().stream()
             .map(Destination::toString)
@@ -97,7 +95,7 @@ final class DirectJobs extends MirrorJobs {
       context.warn(DirectUpkeep.notQuiesced(result.name(), notQuiesced));
     }
     List<String> notes = new ArrayList<>(result.notes());
-    notes.add("It is a backup in %s, and expires with the retention there.".formatted(where));
+    notes.add("It is a backup in %s, and stays until %s.".formatted(where, expires == null ? "you delete it" : "the first backup after " + expires.truncatedTo(ChronoUnit.SECONDS)));
     List<ExcludedDisk> excluded = context.varve().vms().show(vm).excluded();
     return new TakenVmSnapshot(
         vm,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.ops.hook.SnapshotHooks;
+
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.vm.DeleteGroupSnapshot;
@@ -69,8 +71,7 @@ public final class GroupHandlers {
       adoptions.requireComplete();
     }
     VmGroups.Outcome taken =
-        adoptions.runBefore(() ->
-            context.internals().groups().snapshot(adoptions.vms(), request.name(), spec, remark));
+        SnapshotHooks.around(context, adoptions.vms(), request.name(), () -> adoptions.runBefore(() -> context.internals().groups().snapshot(adoptions.vms(), request.name(), spec, remark)));
     return new TakenGroupSnapshot(
         request.name(),
         taken.pause().toNanos() / 1000,

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.ops.hook.SnapshotHooks;
+import io.varve.ops.failover.VmPublication;
+
 import io.varve.api.ApiException;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.snapshot.SnapshotOperations;
@@ -157,7 +160,8 @@ public final class VmHandlers {
       }
     }
     MigrationWarnings.warn(context, vm);
-    return VmResults.of(vm, context.varve());
+ VmPublication.publish(context, vm.name());
+ return VmResults.of(vm, context.varve());
   }
 
   private static Vm rename(RenameVm request, OperationContext context) throws IOException {
@@ -228,7 +232,7 @@ public final class VmHandlers {
                 Quiescing.AUTO, request.memory(), null, request.force(), kind, allExcept),
             request.quiesce(),
             request.freezeTimeout());
-    return VmJobs.of(request.vm(), context).snapshot(request, spec, remark);
+    return SnapshotHooks.around(context, List.of(request.vm()), request.name(), () -> VmJobs.of(request.vm(), context).snapshot(request, spec, remark));
   }
 
   static VmRevertPreview previewRevert(RevertVm request, OperationContext context)

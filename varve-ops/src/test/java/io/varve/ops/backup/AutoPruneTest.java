@@ -72,8 +72,7 @@ class AutoPruneTest {
 
   private List<String> calls() throws IOException {
     return Files.exists(folder.resolve("calls"))
-        ? Files.readAllLines(folder.resolve("calls"))
-        : List.of();
+        ? Files.readAllLines(folder.resolve("calls")).stream().filter(call -> !call.equals("version")).toList() : List.of();
   }
 
   private void automate(String password) {
@@ -168,6 +167,12 @@ class AutoPruneTest {
     assertThat(bed.upkeep().ok()).isFalse();
     assertThat(free()).isGreaterThan(MIB);
     assertThat(findings()).contains(FindingCode.REPLICATION_FAILED);
+  }
+
+  @Test
+  void aResticThatCannotOpenTheRepositoryIsRefusedAtOnce() throws IOException {
+    install("echo restic 0.12.1 compiled with go1.18.1 on linux/amd64");
+    assertThatThrownBy(() -> automate(Restic.PASSWORD)).hasMessageContaining("restic 0.12.1");
   }
 
   @Test

@@ -129,10 +129,9 @@ class S3BackupIT {
     bed.add(server, location, "3d", null);
     UpkeepReport report = bed.upkeep();
     assertThat(report.ok()).as("%s", report).isTrue();
-    assertThat(report.events()).anyMatch(event -> event.subject().equals(BackupBed.PLACE));
-    assertThat(bed.check(true).problems()).isEmpty();
-    server.restic(location).run("check").ok();
-    bed.restore("big", null, "earlier", false, unpruned);
+    assertThat(report.events()).anyMatch(event -> event.text().contains("keeps as old versions"));
+    assertThat(report.findings()).anyMatch(item -> item.urgent() && item.message().contains("no lifecycle rule"));
+    assertThat(bed.check(true).problems()).isEmpty(); server.restic(location).run("check").ok(); bed.restore("big", null, "earlier", false, unpruned);
     assertThat(bed.content("main/earlier")).isEqualTo(before);
   }
 

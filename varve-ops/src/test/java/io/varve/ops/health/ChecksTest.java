@@ -234,7 +234,7 @@ class ChecksTest {
     checksums.put(
         "p",
         new IntegrityStatus(
-            1, 0, ago(hours), new ScrubSchedule(Duration.ofDays(1), 0, false), List.of()));
+            1, 0, ago(hours), new ScrubSchedule(Duration.ofDays(1), 0), List.of()));
     assertFinds(overdue ? "SCRUB_OVERDUE p" : "");
   }
 

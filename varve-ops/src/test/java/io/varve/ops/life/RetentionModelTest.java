@@ -75,6 +75,34 @@ final class RetentionModelTest {
         });
   }
 
+  @Test
+  void theRetentionThatIsShownAppliesToIdleVmsAndSparesNamedBackups() throws IOException {
+    Seed seed = Seed.forTest("shown retention");
+    RandomGenerator random = seed.random(1);
+    Path folder = root.resolve("site");
+    List<String> log = new ArrayList<>();
+    try (RetentionSite site = new RetentionSite(folder)) {
+      ShownRetentionLife life = new ShownRetentionLife(site, folder.resolve("web.qcow2"), log);
+      life.name("web");
+      life.name("app");
+      life.keep(3);
+      life.night(List.of());
+      for (int i = 0; i < 4; i++) {
+        life.night(ShownRetentionLife.VMS);
+      }
+      for (int step = 0; step < STEPS / 2; step++) {
+        switch (random.nextInt(6)) {
+          case 0 -> life.keep(random.nextInt(2, 7));
+          case 1 -> life.name(pick(random, ShownRetentionLife.VMS));
+          case 2, 3 -> life.night(List.of(pick(random, ShownRetentionLife.VMS)));
+          default -> life.night(List.of());
+        }
+      }
+    } catch (IOException | RuntimeException | AssertionError e) {
+      throw new AssertionError(String.join("\n", log) + "\n" + seed + ": " + e, e);
+    }
+  }
+
   private void live(String name, Rule rule, Steps steps) throws IOException {
     Path folder = root.resolve("site");
     List<String> log = new ArrayList<>(List.of("the rule keeps " + rule));

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.migration;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.Problem;
@@ -208,13 +211,12 @@ public final class MigrationService {
       return peers.forward(from, MigrationOperations.PREPARE, request, context);
     }
     List<String> cached = source.cachedDevices(request.vm());
-    MigrationSource.Begun begun = source.begin(request.vm(), to, Migration.Mode.PREPARED, null);
     if (!cached.isEmpty()) {
-      context.warn(
-          ("VM '%s' uses the host's page cache for %s, so a migration can corrupt its data; start"
-                  + " QEMU with cache=none on both hosts")
-              .formatted(request.vm(), String.join(", ", cached)));
+      throw new RefusedException(ProblemCode.VM_REFUSED,
+          "VM '%s' uses the host's page cache for %s, so a migration could corrupt its data".formatted(request.vm(), String.join(", ", cached)),
+          "Start QEMU with cache=none on both hosts.");
     }
+    MigrationSource.Begun begun = source.begin(request.vm(), to, Migration.Mode.PREPARED, null);
     return new PreparedMigration(
         MigrationResults.of(begun.migration()),
         begun.target().socket(),

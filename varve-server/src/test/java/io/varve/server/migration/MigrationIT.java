@@ -429,14 +429,15 @@ class MigrationIT {
   @Test
   void aFileGetsNoSnapshotUntilItsGuestHasArrived() throws IOException {
     Path file = bed.createDisk("f");
-    Process source = qemu("f1", "format=qcow2,file=" + file);
+    qemu("cached", "format=qcow2,file=" + bed.createDisk("cached"));
+    h1.varve().vms().add("cached", "qmp:" + monitor("cached"));
+    assertThatThrownBy(() -> prepare("cached")).hasMessageContaining("page cache");
+    Process source = qemu("f1", "format=qcow2,cache=none,file=" + file);
     h1.varve().vms().add("f", "qmp:" + monitor("f1"));
     String memory = "unix:" + h3.sockets.resolve("f.memory");
 
-    var response = h1.respond(MigrationOperations.PREPARE, new MigrateVm("f", "h2"));
-    assertThat(response.warnings()).singleElement().asString().contains("page cache", "cache=none");
-    PreparedMigration prepared = response.result();
-    qemu("f2", "format=qcow2,file=" + prepared.files().get("p/f"), "-incoming", memory);
+    PreparedMigration prepared = prepare("f");
+qemu("f2", "format=qcow2,file=" + prepared.files().get("p/f"), "-incoming", memory);
     FinishMigration finish = new FinishMigration("f", "qmp:" + monitor("f2"));
 
     assertThatThrownBy(() -> h1.varve().vms().snapshot("f", "s", VmSnapshotSpec.PLAIN))

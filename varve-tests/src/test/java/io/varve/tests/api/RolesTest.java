@@ -49,7 +49,7 @@ class RolesTest extends ApiTest {
           scheduleVerification unscheduleVerification restoreVm resumeRestore abortRestore
           restoreHost drillHost acceptRestore
           addRepository listRepositories removeRepository lockRepository
-          createBackups listBackups checkBackups deleteBackup
+          createBackups listBackups checkBackups deleteBackup holdBackup releaseBackup
           """);
   private static final Set<String> OPERATOR =
       words(

@@ -136,17 +136,17 @@ class DirectAdoptionIT {
   }
 
   @Test
-  void theAdviceToExtendARetentionKeepsNamedBackups() throws IOException {
-    startProtected("web");
+  void aLongerRetentionReachesTheBackupsOfAnAdoptedVm() throws IOException {
+startProtected("web");
     vms.write("web");
     vms.ok("vm snapshot web@named");
     vms.write("web");
     vms.ok("vm snapshot web@first --adopt");
 
-    vms.follow(vms.ok("vm protect web --keep 12h"), "to extend that");
+    vms.ok("vm protect web --keep 12h");
 
     assertThat(bed.names("usb", "web")).contains("named");
-    assertThat(vms.ok("vm protect web --show -H")).contains("dest-keep\t12h,7d");
+    assertThat(vms.ok("backup list usb --json")).contains("12h,7d");
   }
 
   @ParameterizedTest

@@ -495,6 +495,10 @@ class DirectBackupIT {
     assertThat(refusal).contains(fix);
     assertThat(vms.fails("status")).contains(fix);
     vms.ok(fix);
+    if (to.equals("none")) {
+      assertThat(vms.fails("status")).contains("it lacks what the rule for all domains has");
+      vms.ok("vm protect web --to repo::usb");
+    }
     bed.night();
     assertThat(vms.problems()).isEmpty();
   }

@@ -95,6 +95,21 @@ class MailIT {
   }
 
   @Test
+  void aSelfSignedRelayDeliversOnceToTheAddressesThatItAccepts() throws IOException {
+    try (SmtpServer server = new SmtpServer(folder, "relay")) {
+      ok("hook set mail --on report --mail ops@example.org --mail left@example.org --mail-server " + server.url);
+
+      now = now.plus(Duration.ofMinutes(1));
+      Cli.Result upkeep = run("upkeep");
+      upkeepIn(15);
+
+      assertThat(upkeep.code()).isEqualTo(1);
+      assertThat(upkeep.out() + upkeep.err()).contains("refused left@example.org");
+      assertThat(server.subjects()).containsExactly("1 snapshotted");
+    }
+  }
+
+  @Test
   void anAddressCannotAddAHeader() {
     assertThat(
             cli.run(

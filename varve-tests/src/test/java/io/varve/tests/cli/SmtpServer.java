@@ -19,16 +19,19 @@ final class SmtpServer implements AutoCloseable {
 
   /// @param tls from the first byte, instead of STARTTLS
   SmtpServer(Path parent, boolean tls) throws IOException {
+    this(parent, tls ? "tls" : "starttls");
+  }
+
+  SmtpServer(Path parent, String mode) throws IOException {
     folder = Files.createTempDirectory(parent, "smtp");
     process =
         new ProcessBuilder(
                 Checkout.root().resolve("dev/test-smtp").toString(),
-                folder.toString(),
-                tls ? "tls" : "starttls")
+                folder.toString(), mode)
             .redirectError(ProcessBuilder.Redirect.INHERIT)
             .start();
     url =
-        (tls ? "smtps" : "smtp")
+        (mode.equals("tls") ? "smtps" : "smtp")
             + "://127.0.0.1:"
             + Integer.parseInt(process.inputReader(StandardCharsets.UTF_8).readLine());
     Files.writeString(folder.resolve("password"), "open sesame\n");

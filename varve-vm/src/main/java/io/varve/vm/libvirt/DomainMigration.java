@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.image.words.ShellWord;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.vm.GuestMigration;
@@ -99,9 +101,7 @@ final class DomainMigration implements GuestMigration {
       throw new VmException(
           "domain '%s' uses the host's page cache for %s, so a migration could corrupt its data"
               .formatted(domain.name(), String.join(", ", cached)),
-          ("Set cache='none' in the <driver> of each disk with 'virsh edit %s', then shut the"
-                  + " guest down and start it again.")
-              .formatted(domain.name()));
+          "Set cache='none' in the <driver> of each disk, and then shut the guest down and start it again: virsh edit " + ShellWord.of(domain.name()));
     }
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.image.words.ShellWord;
+
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
@@ -96,7 +98,7 @@ record Plug(Domain domain, GivenDisk given) {
     if (domain.state() == VmState.PAUSED) {
       throw new VmException(
           "'%s' is paused, so its guest cannot release %s".formatted(domain.name(), device),
-          "Resume it and retry: virsh resume '" + domain.name() + "'.");
+          "Resume it and retry: virsh resume " + ShellWord.of(domain.name()));
     }
     Optional<DefinedDisk> first = now.disks().stream().filter(DefinedDisk::writable).findFirst();
     if (first.filter(disk -> disk.device().equals(device)).isPresent()) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.image.words.ShellWord;
+
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
@@ -22,7 +24,7 @@ record Settling(Domain domain) {
       if (tries == TRIES) {
         throw new VmException(
             "libvirt is still taking a snapshot of '" + domain.name() + "'",
-            "Retry when it has finished: virsh domjobinfo '" + domain.name() + "'.");
+            "Retry when it has finished: virsh domjobinfo " + ShellWord.of(domain.name()));
       }
       pause();
     }

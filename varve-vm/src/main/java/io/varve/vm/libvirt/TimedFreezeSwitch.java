@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.image.words.ShellWord;
+
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.NewLayer;
@@ -49,6 +51,6 @@ record TimedFreezeSwitch(Domain domain, DomainFreeze freeze, Duration timeout) {
   }
 
   private String thawByHand() {
-    return "If its file systems are still frozen, run: virsh domfsthaw " + domain.name();
+    return "If its file systems are still frozen, run: virsh domfsthaw " + ShellWord.of(domain.name());
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.doctor;
 
+import io.varve.engine.file.RepositoryFolder;
+
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
@@ -137,8 +139,7 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
     return new InvalidRequestException(
         ProblemCode.INVALID_REQUEST,
         folder + " contains no " + PoolFile.FILE_NAME + ", so it is not a pool on virtual storage",
-        holdsImages(folder)
-            ? "Create an external pool for the images there, and rescan it by name: "
+        RepositoryFolder.isAt(folder) ? RepositoryFolder.advice(folder) : holdsImages(folder) ? "Create an external pool for the images there, and rescan it by name: "
                 + create
                 + " --kind external."
             : "Create a pool there: " + create + ".");

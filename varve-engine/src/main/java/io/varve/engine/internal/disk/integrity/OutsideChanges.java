@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.disk.integrity;
 
+import io.varve.engine.internal.store.lifecycle.ReplicaRow;
+
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
@@ -135,7 +137,8 @@ public final class OutsideChanges {
   boolean explains(LayerRow layer, LayerReader reader, LayerVerifier.Finding found)
       throws IOException {
     ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
-    if (row == null || found.isClean()) {
+    // Nothing but replication may change a replica.
+    if (row == null || found.isClean() || context.read(tx -> ReplicaRow.ROWS.in(tx, layer.pool()).get(layer.disk())).isPresent()) {
       return false;
     }
     try {

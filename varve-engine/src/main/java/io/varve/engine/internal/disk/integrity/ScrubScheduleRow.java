@@ -14,8 +14,13 @@ final class ScrubScheduleRow {
           "scrub-schedule",
           _ -> KEY,
           (row, out) ->
-              out.number(row.every().toMillis()).number(row.bytesPerSecond()).flag(row.repair()),
-          in -> new ScrubSchedule(Duration.ofMillis(in.number()), in.number(), in.flag()));
+              out.number(row.every().toMillis()).number(row.bytesPerSecond()).flag(true),
+          in -> {
+  ScrubSchedule row = new ScrubSchedule(Duration.ofMillis(in.number()), in.number());
+  // Up to 0.4.0, this flag turned the repair on.
+  in.flag();
+  return row;
+});
 
   private ScrubScheduleRow() {}
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication;
 
+import java.time.Instant;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
+
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
@@ -217,10 +220,15 @@ record GroupBackup(
               PredecessorRow.of(dependencies.context(), disk.disk())));
     }
     List<BackupTarget.Disk> disks = List.copyOf(bySnapshot.values());
+    Instant expires =
+        dependencies.context()
+            .read(tx -> RemarkRow.ROWS.in(tx, group.disks().getFirst().disk().pool()).get(disks.getFirst().snapshot().id()))
+            .map(RemarkRow::expiry)
+            .orElse(null);
     VmView vm = group.vm();
     if (vm == null) {
       return new BackupTarget.Source(
-          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader, takeOver, null);
+          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader, takeOver, null, expires);
     }
     return new BackupTarget.Source(
         vm.name(),
@@ -229,7 +237,7 @@ record GroupBackup(
         disks,
         reader,
         takeOver,
-        settings.of(vm, to));
+        settings.of(vm, to), expires);
   }
 
   /// The state of the VM snapshot that the selected snapshots form.

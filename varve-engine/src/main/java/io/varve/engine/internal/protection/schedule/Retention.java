@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.schedule;
 
+import io.varve.engine.history.RetentionDecision;
+
+
 import io.varve.engine.history.Chronology;
 import io.varve.engine.internal.store.lifecycle.ClockJumps;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
@@ -129,39 +132,21 @@ final class Retention {
 
   static Set<UUID> expendable(
       List<RetentionCandidate> all, List<Keep> rules, Instant now, ZoneId zone) {
-    Chronology<RetentionCandidate> dates = new Chronology<>(all, RetentionCandidate::taken, now);
-    Set<RetentionCandidate> expendable = new HashSet<>(all);
+    List<RetentionDecision.State> states = all.stream().map(Retention::state).toList();
+    Set<UUID> expendable = all.stream().map(RetentionCandidate::id).collect(Collectors.toCollection(HashSet::new));
     for (Keep rule : rules) {
-      expendable.retainAll(
-          new HashSet<>(
-              dates.expired(
-                  rule, Retention::isScheduled, zone, some -> past(rule, some, now, zone))));
+      expendable.removeIf(new RetentionDecision(rule, zone, now, false).kept(states)::containsKey);
     }
-    return expendable.stream()
-        .map(RetentionCandidate::id)
-        .collect(Collectors.toCollection(HashSet::new));
+    return expendable;
   }
 
-  private static List<RetentionCandidate> past(
-      Keep rule, List<RetentionCandidate> all, Instant now, ZoneId zone) {
-    Set<RetentionCandidate> manual =
-        ManualBackups.kept(
-            rule,
-            all,
-            each -> ManualBackups.isManual(each.name()),
-            RetentionCandidate::taken,
-            now,
-            zone);
-    return rule
-        .past(all.reversed(), Retention::isScheduled, RetentionCandidate::taken, now, zone)
-        .stream()
-        .filter(each -> !manual.contains(each))
-        .toList();
-  }
-
-  /// On a replica, the others are those that a transfer took.
-  private static boolean isScheduled(RetentionCandidate snapshot) {
-    return Schedule.isSnapshotName(snapshot.name());
+  /// On a replica, transfers have taken some of the snapshots.
+  private static RetentionDecision.State state(RetentionCandidate snapshot) {
+    RetentionDecision.Origin origin =
+        Schedule.isSnapshotName(snapshot.name())
+            ? RetentionDecision.Origin.SCHEDULE
+            : ManualBackups.isFromUpkeep(snapshot.name()) ? RetentionDecision.Origin.UPKEEP : RetentionDecision.Origin.MANUAL;
+    return RetentionDecision.State.ofSnapshot(snapshot.id(), origin, snapshot.taken());
   }
 
   static Duration period(Cadence every) {

@@ -286,10 +286,8 @@ public final class SchedulesImpl implements VmSchedules {
         }
       }
     }
-    return new Expiry(
-        stored.size(),
-        stored.size() - kept.size(),
-        kept.values().stream().min(Comparator.naturalOrder()).orElse(null));
+    return new Expiry(stored.size(), kept.values().stream().sorted().toList(),
+        kept.entrySet().stream().filter(each -> Schedule.isSnapshotName(each.getKey())).map(Map.Entry::getValue).sorted().toList());
   }
 
   @Override

@@ -64,7 +64,8 @@ public final class ScheduleRule {
   }
 
   private static boolean hasDestKeep(String rule, Keep destKeep) {
-    return words(rule).anyMatch(("dest-keep=" + destKeep)::equals);
+    // 0.4.0 stored months as `m`.
+    return words(rule).map(word -> word.replaceAll("(\\d)m\\b", "$1mo")).anyMatch(("dest-keep=" + destKeep)::equals);
   }
 
   private static Stream<String> words(String rule) {

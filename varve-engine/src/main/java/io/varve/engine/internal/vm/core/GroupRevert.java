@@ -185,7 +185,7 @@ final class GroupRevert {
         }
       }
       for (Planned each : plans) {
-        attempt(revert, each, "pause", () -> pause(each));
+        attempt(revert, each, "pause", () -> { journal.setAutostart(each.member(), false); pause(each); });
       }
       for (Planned each : plans) {
         attempt(revert, each, "revert", () -> revertMember(each));
@@ -218,8 +218,13 @@ final class GroupRevert {
   private Planned plan(Machine machine, Pending before, @Nullable String name, GroupPause pause)
       throws IOException {
     String vm = machine.name();
-    boolean running = false;
-    if (machine.runs()) {
+    boolean autostart = false;
+    if (machine.defined()) {
+      try (VmSession guest = vms.connector().hypervisor(vm)) {
+        autostart = guest.vm().autostart() != null;
+      }
+    }
+    boolean running = false; if (machine.runs()) {
       try (VmSession guest = vms.connector().hypervisor(vm)) {
         // A group snapshot would resume the guest that it has paused.
         pause.add(machine, guest.vm());
@@ -265,8 +270,7 @@ final class GroupRevert {
             ids,
             layers,
             (machine.runs() && machine.defined()) || (earlier != null && earlier.active()),
-            running || (earlier != null && earlier.running()),
-            false));
+            running || (earlier != null && earlier.running()), autostart || (earlier != null && earlier.autostart()), false));
   }
 
   private String target(String vm) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.core;
 
+import io.varve.engine.vm.VmFactory;
+
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -53,6 +55,7 @@ public record GroupRevertJournal(
   ///   snapshot, which does not replace them
   /// @param active the VM was running or paused, so it is started if it is off in the end
   /// @param running the guest is resumed if it is paused in the end
+  /// @param autostart libvirt's autostart is suspended until the end
   /// @param reverted all members are reverted: the commit point
   record Member(
       String vm,
@@ -68,8 +71,7 @@ public record GroupRevertJournal(
       List<UUID> disks,
       List<UUID> layers,
       boolean active,
-      boolean running,
-      boolean reverted) {
+      boolean running, boolean autostart, boolean reverted) {
     /// The snapshot that has the replaced state, or null.
     @Nullable String keptAs() {
       return keep == null ? undo : keep;
@@ -89,9 +91,7 @@ public record GroupRevertJournal(
           trusted,
           disks,
           layers,
-          active,
-          running,
-          true);
+          active, running, autostart, true);
     }
   }
 
@@ -237,6 +237,7 @@ public record GroupRevertJournal(
     revert.members.forEach(this::disks);
     for (Member member : revert.members) {
       context.step(NAME, "start");
+ setAutostart(member, true);
       if (resume(member, revert) == VmState.OFF && member.active) {
         try {
           VmConnector.factory(connector.catalog().require(member.vm).guestAddress()).start();
@@ -249,6 +250,22 @@ public record GroupRevertJournal(
     context.step(NAME, "end");
     store(revert.with(List.of()));
     return failures;
+  }
+
+  /// A host that reboots must not start some members at the old state and some at the new one.
+  void setAutostart(Member member, boolean on) throws IOException {
+    try {
+      if (member.autostart) {
+        VmFactory factory = VmConnector.factory(connector.catalog().require(member.vm).guestAddress());
+        if (on) {
+          factory.enableAutostart();
+        } else {
+          factory.disableAutostart();
+        }
+      }
+    } catch (VmGoneException | NotFoundException e) {
+      context.warn("VM '%s' is gone, and with it its autostart".formatted(member.vm), e);
+    }
   }
 
   /// Returns the state before; null if there is no guest to resume or to boot.
@@ -295,6 +312,7 @@ public record GroupRevertJournal(
       try (PoolLocks.Held _ = context.locks().exclusive(found.poolDir, found.family)) {
         Pending revert = find(found.family).orElse(null);
         if (revert != null && revert.member(vm).isPresent()) {
+ setAutostart(revert.member(vm).orElseThrow(), true);
           store(revert.with(revert.members.stream().filter(each -> !each.vm.equals(vm)).toList()));
           context
               .config()

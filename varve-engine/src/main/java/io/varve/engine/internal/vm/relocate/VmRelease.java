@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
+import io.varve.engine.internal.access.drift.LayerHeaders;
+import io.varve.engine.model.SnapshotKind;
+
+import io.varve.engine.internal.store.tree.Policy;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
@@ -154,7 +158,21 @@ final class VmRelease {
         }
       }
       findPendingDevices(session, files);
+      requireNoForeignSnapshots(storage);
       connector.catalog().requirePools(vm);
+    }
+  }
+
+  /// The new files would lack them, and libvirt would still list them.
+  private void requireNoForeignSnapshots(VmStorage storage) throws IOException {
+    for (Map.Entry<VmDisk, ResolvedDisk> each : devices.entrySet()) {
+      if (!storage.snapshots().isEmpty()
+          && Policy.snapshotKind(context, each.getValue().poolDir()) == SnapshotKind.STORAGE
+          && LayerHeaders.hasSnapshots(each.getKey().file())) {
+        throw new RefusedException(ProblemCode.HAS_COMPUTE_SNAPSHOTS,
+            "%s of VM '%s' has internal snapshots of libvirt, which its new file would lack".formatted(each.getKey().device(), vm),
+            "Delete them with virsh snapshot-delete, or keep them in the pool: varve vm take-in " + vm);
+      }
     }
   }
 
