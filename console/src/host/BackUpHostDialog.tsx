@@ -40,10 +40,7 @@ const RETENTIONS = ["7d", "7d,4w", "7d,4w,12mo"].map((value) => ({
 const OPTIONAL_AGENT = { description: "Applies to the guests that run the QEMU guest agent." };
 
 /** The settings that most hosts leave alone, and their fields. */
-function useRareSettings(
-  stored: Settings,
-  added: Pick<Settings, "to" | "away" | "direct">,
-) {
+function useRareSettings(stored: Settings, added: Pick<Settings, "to" | "away" | "direct">) {
   const [except, exceptInput] = useText(stored.except.join(" "));
   const [checked, setChecked] = useState<string[]>();
   const kept = stored.to.filter((each) => checked?.includes(each) ?? true);

@@ -88,7 +88,11 @@ export function SubjectRow({ row, copies, trouble, selected, onSelect }: Props) 
         ) : (
           <span className="muted">none</span>
         )}
-        {protection.keep && <div className="muted small">{ownRetention(protection, row.snapshots === 0 && !!row.newestSnapshot)}</div>}
+        {protection.keep && (
+          <div className="muted small">
+            {ownRetention(protection, row.snapshots === 0 && !!row.newestSnapshot)}
+          </div>
+        )}
       </Table.Td>
       <Table.Td className="wide-only">{destinations}</Table.Td>
       <Table.Td className="wide-only">

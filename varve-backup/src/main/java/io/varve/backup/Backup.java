@@ -2,14 +2,11 @@
 package io.varve.backup;
 
 import io.varve.engine.history.RetentionDecision;
-
-import org.jspecify.annotations.Nullable;
-
 import io.varve.engine.history.Timestamps;
 import io.varve.engine.replica.ManualBackups;
 import java.time.Instant;
 import java.util.Comparator;
-import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// A restic snapshot that Varve wrote.
 ///
@@ -18,7 +15,13 @@ import java.util.List;
 /// @param tree the id of its tree blob
 /// @param contents a hash of its disks and of its VM's files; null if it is not recorded
 /// @param hold the reason for its hold, which may be empty; null unless a user has placed one
-public record Backup(String id, Instant time, String tree, Manifest manifest, @Nullable String contents, @Nullable String hold) {
+public record Backup(
+    String id,
+    Instant time,
+    String tree,
+    Manifest manifest,
+    @Nullable String contents,
+    @Nullable String hold) {
   /// Oldest first, among the backups of one source.
   public static final Comparator<Backup> ORDER =
       Comparator.comparingLong((Backup each) -> each.manifest.sequence())

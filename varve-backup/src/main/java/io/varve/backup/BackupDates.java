@@ -3,17 +3,14 @@ package io.varve.backup;
 
 import io.varve.engine.history.Chronology;
 import io.varve.engine.history.Timestamps;
-import io.varve.engine.model.Keep;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BiFunction;
 
-/// Selects the backups of one source by date, although the clock may have been wrong.
-/// The times of their uploads are the record of the clock: unlike those of their snapshots, they
-/// also increase after a revert.
+/// Selects the backups of one source by date, although the clock may have been wrong. The times of
+/// their uploads are the record of the clock: unlike those of their snapshots, they also increase
+/// after a revert.
 ///
 /// @param history oldest first
 public record BackupDates(List<Backup> history, Instant now) {

@@ -2,29 +2,21 @@
 package io.varve.backup;
 
 import io.varve.engine.history.RetentionDecision;
-
-import java.util.function.BiConsumer;
-import java.util.EnumSet;
-import io.varve.engine.model.KeepReason;
-
-import io.varve.engine.history.Chronology;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.KeepReason;
 import io.varve.engine.recovery.BootEvidence;
 import io.varve.engine.replica.ManualBackups;
 import io.varve.engine.replica.ReplicaState;
 import java.time.Instant;
-import java.time.LocalDate;
 import java.time.ZoneId;
-import java.time.temporal.ChronoUnit;
-import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.Function;
+import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
@@ -57,9 +49,11 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
     }
     Map<String, Set<KeepReason>> pins = new HashMap<>();
     BiConsumer<Backup, KeepReason> pin =
-        (backup, why) -> pins.computeIfAbsent(backup.id(), _ -> EnumSet.noneOf(KeepReason.class)).add(why);
+        (backup, why) ->
+            pins.computeIfAbsent(backup.id(), _ -> EnumSet.noneOf(KeepReason.class)).add(why);
     pinNeeded(history, damaged.negate(), pin);
-    Keep periods = new Keep(0, keep.hourly(), keep.daily(), keep.weekly(), keep.monthly(), keep.yearly());
+    Keep periods =
+        new Keep(0, keep.hourly(), keep.daily(), keep.weekly(), keep.monthly(), keep.yearly());
     Instant trusted = now;
     Map<Object, Set<KeepReason>> waiting = new HashMap<>();
     for (List<Backup> part : new BackupDates(history, now).recentGaps()) {
@@ -91,7 +85,8 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
       Set<KeepReason> reasons =
           ended.contains(each.id())
               ? pins.get(each.id())
-              : kept.getOrDefault(each.id(), waiting.containsKey(each.id()) ? Set.of(KeepReason.CLOCK) : null);
+              : kept.getOrDefault(
+                  each.id(), waiting.containsKey(each.id()) ? Set.of(KeepReason.CLOCK) : null);
       if (reasons != null) {
         byId.put(each.id(), reasons);
       }
@@ -102,7 +97,10 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
   private Map<Object, Set<KeepReason>> apply(
       Keep rule, List<Backup> history, Map<String, Set<KeepReason>> pins, Instant now) {
     return new RetentionDecision(rule, zone, now, explicit)
-        .kept(history.stream().map(each -> state(each, pins.getOrDefault(each.id(), Set.of()))).toList());
+        .kept(
+            history.stream()
+                .map(each -> state(each, pins.getOrDefault(each.id(), Set.of())))
+                .toList());
   }
 
   private static RetentionDecision.State state(Backup backup, Set<KeepReason> pins) {
@@ -118,24 +116,33 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
         pins);
   }
 
-  private void pinNeeded(List<Backup> history, Predicate<Backup> intact, BiConsumer<Backup, KeepReason> pin) {
+  private void pinNeeded(
+      List<Backup> history, Predicate<Backup> intact, BiConsumer<Backup, KeepReason> pin) {
     Backup newest = history.getLast();
     pin.accept(newest, KeepReason.NEWEST);
-    BiConsumer<Backup, KeepReason> unlessNewest = (backup, why) -> {
-      if (!backup.equals(newest)) {
-        pin.accept(backup, why);
-      }
-    };
+    BiConsumer<Backup, KeepReason> unlessNewest =
+        (backup, why) -> {
+          if (!backup.equals(newest)) {
+            pin.accept(backup, why);
+          }
+        };
     BiConsumer<Predicate<Backup>, KeepReason> last =
-        (kind, why) -> history.reversed().stream().filter(kind).findFirst().ifPresent(each -> unlessNewest.accept(each, why));
+        (kind, why) ->
+            history.reversed().stream()
+                .filter(kind)
+                .findFirst()
+                .ifPresent(each -> unlessNewest.accept(each, why));
     Predicate<Backup> complete = intact.and(BackupExpiry::hasAllDisks);
-    safeguards.boots.lastGood(history, each -> each.manifest().snapshot(), Backup::taken, complete)
+    safeguards
+        .boots
+        .lastGood(history, each -> each.manifest().snapshot(), Backup::taken, complete)
         .forEach(each -> unlessNewest.accept(each, KeepReason.LAST_GOOD));
     // If no backup is good, the best that there is stays.
     last.accept(intact, KeepReason.LAST_GOOD);
     last.accept(complete, KeepReason.LAST_GOOD);
     for (UUID disk : safeguards.detached) {
-      Predicate<Backup> hasDisk = each -> each.manifest().disks().stream().anyMatch(one -> one.id().equals(disk));
+      Predicate<Backup> hasDisk =
+          each -> each.manifest().disks().stream().anyMatch(one -> one.id().equals(disk));
       last.accept(hasDisk, KeepReason.LAST_OF_DISK);
       last.accept(hasDisk.and(intact), KeepReason.LAST_OF_DISK);
     }

@@ -54,7 +54,9 @@ record BackupHolds(ResticRepository repository, Path cache) {
                     Id.parse(Json.text(hold, "backup")).toString(),
                     Json.time(json, "time"),
                     Id.parse(Json.text(json, "tree")).toString(),
-                    Manifest.decode(hold.path("manifest")), null, null);
+                    Manifest.decode(hold.path("manifest")),
+                    null,
+                    null);
             holds.add(new Hold(id, Json.text(hold, "restore"), backup, hold.get("reader")));
           }
         },

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import tools.jackson.databind.node.ArrayNode;
 import io.varve.backup.restic.BlobReader;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Json;
@@ -25,6 +24,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /// The backups of a repository. The snapshots of other programs are left out.
@@ -92,8 +92,10 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         id.toString(),
         Json.time(file, "time"),
         Id.parse(Json.text(file, "tree")).toString(),
-        Manifest.decode(manifest), file.path(CONTENTS).stringValue(null),
-        hasTag(file, HELD) ? file.path(HELD).stringValue("").replaceAll("\\p{Cc}", " ") : null); }
+        Manifest.decode(manifest),
+        file.path(CONTENTS).stringValue(null),
+        hasTag(file, HELD) ? file.path(HELD).stringValue("").replaceAll("\\p{Cc}", " ") : null);
+  }
 
   private static boolean hasTag(JsonNode file, String tag) {
     return file.path("tags").valueStream().anyMatch(each -> tag.equals(each.stringValue(null)));
@@ -136,21 +138,28 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
 
   /// Writes the snapshot file, which makes a backup visible.
   static Backup publish(
-      ResticRepository repository, Manifest manifest, Id tree, @Nullable String contents, @Nullable String hold, Repository.Environment environment) {
- Instant now = environment.clock().instant();
+      ResticRepository repository,
+      Manifest manifest,
+      Id tree,
+      @Nullable String contents,
+      @Nullable String hold,
+      Repository.Environment environment) {
+    Instant now = environment.clock().instant();
     ObjectNode json =
         Json.object()
             .put("time", now.toString())
             .put("tree", tree.toString())
-            .put("hostname", environment.host()) .put("username", "varve");
+            .put("hostname", environment.host())
+            .put("username", "varve");
     json.putArray("paths").add("/" + manifest.name());
     json.putArray("tags")
         .add(TAG)
         .add((manifest.state() == null ? "disk:" : "vm:") + manifest.name());
     json.put(CONTENTS, contents).set(TAG, manifest.encode());
- setHold(json, hold);
- Id id = repository.write(ResticRepository.SNAPSHOTS, Json.bytes(json));
-    return new Backup(id.toString(), now, tree.toString(), manifest, contents, hold); }
+    setHold(json, hold);
+    Id id = repository.write(ResticRepository.SNAPSHOTS, Json.bytes(json));
+    return new Backup(id.toString(), now, tree.toString(), manifest, contents, hold);
+  }
 
   /// Replaces a snapshot file by one that differs only in its manifest.
   static void replace(ResticRepository repository, Backup backup, Manifest manifest) {
@@ -158,7 +167,8 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
   }
 
   /// @param hold see [Backup#hold]
-  static void replace(ResticRepository repository, Backup backup, Manifest manifest, @Nullable String hold) {
+  static void replace(
+      ResticRepository repository, Backup backup, Manifest manifest, @Nullable String hold) {
     Map<Id, Long> files = repository.list(ResticRepository.SNAPSHOTS);
     Set<Id> others = new HashSet<>(files.keySet());
     others.remove(Id.parse(backup.id()));
@@ -168,7 +178,7 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         others,
         (id, file) -> {
           ObjectNode json = (ObjectNode) Json.MAPPER.readTree(file);
- setHold(json, hold);
+          setHold(json, hold);
           repository.write(
               ResticRepository.SNAPSHOTS, Json.bytes(json.set(TAG, manifest.encode())));
           repository.delete(ResticRepository.SNAPSHOTS, id);

@@ -141,10 +141,18 @@ final class BackupRun implements AutoCloseable {
       } else {
         requireNotOvertaken(manifest, history);
         // True if only a name, the retention or the host's settings have changed.
- boolean replaces = previous != null && snapshots(previous.manifest()).equals(snapshots(manifest));
- backup = BackupList.publish(files, manifest, tree, writer.contents(), replaces ? history.getLast().hold() : null, environment);
- inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
- if (replaces) {
+        boolean replaces =
+            previous != null && snapshots(previous.manifest()).equals(snapshots(manifest));
+        backup =
+            BackupList.publish(
+                files,
+                manifest,
+                tree,
+                writer.contents(),
+                replaces ? history.getLast().hold() : null,
+                environment);
+        inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
+        if (replaces) {
           losses.delete(history.removeLast());
         }
         history.add(backup);
@@ -285,8 +293,7 @@ final class BackupRun implements AutoCloseable {
       inventory.addObjects(files.drainUploads(), null);
       open.lock().confirm();
       Backup backup =
-          BackupList.publish(
-              files, manifest, tree, writer.contents(), null, environment);
+          BackupList.publish(files, manifest, tree, writer.contents(), null, environment);
       inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
       repository.extendLocks();
       return backup;
@@ -431,7 +438,8 @@ final class BackupRun implements AutoCloseable {
     }
   }
 
-  private static List<UUID> snapshots(Manifest manifest) { return manifest.disks().stream().map(disk -> disk.snapshot().id()).toList();
+  private static List<UUID> snapshots(Manifest manifest) {
+    return manifest.disks().stream().map(disk -> disk.snapshot().id()).toList();
   }
 
   /// Releases the lock. The next backup takes another.

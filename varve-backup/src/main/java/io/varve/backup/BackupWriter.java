@@ -41,7 +41,7 @@ final class BackupWriter {
   private final Map<String, Long> bytes = new HashMap<>();
   private long done;
   private long total;
- private @Nullable String contents;
+  private @Nullable String contents;
 
   /// The backups that are bases of the source's disks, by [BackupTarget.Disk#name].
   private final Map<String, Earlier> bases = new HashMap<>();
@@ -129,7 +129,9 @@ final class BackupWriter {
             scheduled,
             automatic,
             disks,
-            source.state(), settings, source.expires());
+            source.state(),
+            settings,
+            source.expires());
     try {
       // A backup that could not be listed must not be written.
       return Manifest.decode(manifest.encode());
@@ -289,7 +291,7 @@ final class BackupWriter {
       }
     }
     contents = new Tree(files).digest();
- byte[] json = Json.bytes(manifest.encode());
+    byte[] json = Json.bytes(manifest.encode());
     files.put(Manifest.FILE, file(writer, json, json.length));
     if (files.size() != 1 + source.disks().size() + (state == null ? 0 : state.files().size())) {
       throw new RefusedException(

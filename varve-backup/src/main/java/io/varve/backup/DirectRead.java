@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import java.time.Instant;
-
 import io.varve.backup.restic.BlobWriter;
 import io.varve.backup.restic.KnownBlobs;
 import io.varve.engine.replica.BackupTarget;
@@ -11,6 +9,7 @@ import io.varve.engine.replica.StateFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -56,9 +55,17 @@ public final class DirectRead implements StateFiles {
   }
 
   /// @param settings see [BackupTarget.Source#settings]
-  public BackupTarget.Source source(boolean takeOver, @Nullable String settings, @Nullable Instant expires) {
+  public BackupTarget.Source source(
+      boolean takeOver, @Nullable String settings, @Nullable Instant expires) {
     return new BackupTarget.Source(
-        state.state().vm(), state.id(), state.state(), state.disks(), this, takeOver, settings, expires);
+        state.state().vm(),
+        state.id(),
+        state.state(),
+        state.disks(),
+        this,
+        takeOver,
+        settings,
+        expires);
   }
 
   @Override

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import io.varve.engine.replica.BackupTarget;
 import io.varve.backup.restic.Json;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.Replicas;
@@ -47,7 +47,8 @@ public record Manifest(
     boolean automatic,
     List<Disk> disks,
     @Nullable ReplicaState state,
-    @Nullable String settings, @Nullable Instant expires) {
+    @Nullable String settings,
+    @Nullable Instant expires) {
   static final String FILE = "varve.json";
 
   /// The sequence of a [Backup#isSaved] state. Earlier releases take it for the oldest backup.
@@ -101,7 +102,8 @@ public record Manifest(
   }
 
   Manifest withSettings(String changed) {
-    return new Manifest(name, source, sequence, keep, scheduled, automatic, disks, state, changed, expires);
+    return new Manifest(
+        name, source, sequence, keep, scheduled, automatic, disks, state, changed, expires);
   }
 
   /// Without what describes the host, and not the snapshot.
@@ -119,7 +121,8 @@ public record Manifest(
                     List.of(),
                     false))
             .toList();
-    return new Manifest(name, source, sequence, keep, scheduled, automatic, plain, state, null, null);
+    return new Manifest(
+        name, source, sequence, keep, scheduled, automatic, plain, state, null, null);
   }
 
   public Instant taken() {
@@ -139,7 +142,8 @@ public record Manifest(
   }
 
   Manifest withSequence(long changed) {
-    return new Manifest(name, source, changed, keep, scheduled, automatic, disks, state, settings, expires);
+    return new Manifest(
+        name, source, changed, keep, scheduled, automatic, disks, state, settings, expires);
   }
 
   ObjectNode encode() {
@@ -181,8 +185,11 @@ public record Manifest(
       encode(state, json.putObject("state"));
     }
     if (settings != null) {
-      json.put("settings", settings); }
- if (expires != null) { json.put("expires", expires.toString()); }
+      json.put("settings", settings);
+    }
+    if (expires != null) {
+      json.put("expires", expires.toString());
+    }
     return json;
   }
 
@@ -242,7 +249,9 @@ public record Manifest(
         scheduled,
         json.path("automatic").booleanValue(isAutomaticByDefault(scheduled, snapshot)),
         List.copyOf(disks.values()),
-        json.hasNonNull("state") ? state(json.path("state"), disks) : null, settings, json.hasNonNull("expires") ? Json.time(json, "expires") : null);
+        json.hasNonNull("state") ? state(json.path("state"), disks) : null,
+        settings,
+        json.hasNonNull("expires") ? Json.time(json, "expires") : null);
   }
 
   private static Disk disk(JsonNode json) {

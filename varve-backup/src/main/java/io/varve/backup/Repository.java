@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import io.varve.engine.model.KeepReason;
-
 import io.varve.backup.restic.BlobReader;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.PackRepair;
@@ -16,6 +14,7 @@ import io.varve.engine.ProgressListener;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.KeepReason;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.text.Count;
@@ -319,8 +318,10 @@ public final class Repository implements AutoCloseable {
     if (backup.hold() != null) {
       throw new RefusedException(
           ProblemCode.HELD,
-          "the backup %s is held%s".formatted(backup.label(), backup.hold().isEmpty() ? "" : ": " + backup.hold()),
-          "Release it first: varve backup release %s %s@%s".formatted(entry.name(), backup.manifest().name(), backup.shortId()));
+          "the backup %s is held%s"
+              .formatted(backup.label(), backup.hold().isEmpty() ? "" : ": " + backup.hold()),
+          "Release it first: varve backup release %s %s@%s"
+              .formatted(entry.name(), backup.manifest().name(), backup.shortId()));
     }
     try (SharedLock _ = connection.lock(files)) {
       List<Backup> history = list().of(backup.manifest().source());
@@ -353,10 +354,11 @@ public final class Repository implements AutoCloseable {
       return list().backups().stream()
           .filter(each -> each.tree().equals(backup.tree()) && Objects.equals(each.hold(), reason))
           .findFirst()
-          .orElseThrow(() -> new NotFoundException(
-              ProblemCode.SNAPSHOT_NOT_FOUND,
-              "the backup %s has just been deleted or replaced".formatted(backup.label()),
-              "List the backups: varve backup list " + entry.name()));
+          .orElseThrow(() ->
+              new NotFoundException(
+                  ProblemCode.SNAPSHOT_NOT_FOUND,
+                  "the backup %s has just been deleted or replaced".formatted(backup.label()),
+                  "List the backups: varve backup list " + entry.name()));
     }
   }
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -25,6 +22,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -34,8 +33,8 @@ record ResticProcess(
     Repositories home, Repositories.Entry entry, Repository.Environment environment) {
   private static final int KILL_SECONDS = 30;
   private static final int OLDEST_MINOR = 14;
- private static final Pattern VERSION = Pattern.compile("restic (\\d{1,4})\\.(\\d{1,4})[\\w.-]*");
- private static final String RECORD = "restic-process";
+  private static final Pattern VERSION = Pattern.compile("restic (\\d{1,4})\\.(\\d{1,4})[\\w.-]*");
+  private static final String RECORD = "restic-process";
   private static final String OUTPUT = "restic-output";
   private static final String CERTIFICATES = "restic-cacert";
 
@@ -90,7 +89,8 @@ record ResticProcess(
 
   /// Why the program cannot open Varve's repositories, which have format version 2; null if it can.
   static @Nullable String incompatibility(Path program) throws IOException {
-    ProcessBuilder command = new ProcessBuilder(program.toString(), "version").redirectErrorStream(true);
+    ProcessBuilder command =
+        new ProcessBuilder(program.toString(), "version").redirectErrorStream(true);
     Process process = command.start();
     try {
       process.getOutputStream().close();
@@ -101,7 +101,8 @@ record ResticProcess(
       if (!version.find()) {
         return program + " does not report its version";
       }
-      return Integer.parseInt(version.group(1)) == 0 && Integer.parseInt(version.group(2)) < OLDEST_MINOR
+      return Integer.parseInt(version.group(1)) == 0
+              && Integer.parseInt(version.group(2)) < OLDEST_MINOR
           ? "%s is %s, which cannot open this repository".formatted(program, version.group())
           : null;
     } catch (InterruptedException _) {

@@ -62,7 +62,7 @@ class BackupRetentionTest {
   private UUID disk = UUID.randomUUID();
   private long generation;
   private boolean takeOver;
- private Instant expires;
+  private Instant expires;
   private Runnable duringUpload = () -> {};
 
   @BeforeEach
@@ -164,7 +164,9 @@ class BackupRetentionTest {
                 false,
                 List.of())),
         new EmptyDisk(),
-        takeOver, null, expires);
+        takeOver,
+        null,
+        expires);
   }
 
   /// Counts each manual backup separately, as `--keep` does.

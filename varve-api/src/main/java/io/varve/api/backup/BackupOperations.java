@@ -67,7 +67,8 @@ public final class BackupOperations {
           .returns(StoredBackup.class);
 
   public static final Operation<ReleaseBackup, StoredBackup> RELEASE =
-      Operation.delete("releaseBackup", ONE + "/backups/{name}/{snapshot}/hold", ReleaseBackup.class)
+      Operation.delete(
+              "releaseBackup", ONE + "/backups/{name}/{snapshot}/hold", ReleaseBackup.class)
           .requires(Permission.ADMINISTER, "Releases the hold on a backup")
           .runs(Placement.QUORUM)
           .returns(StoredBackup.class);

@@ -18,8 +18,16 @@ public record CreateBackups(
     @Doc("The limit for uploads in bytes per second; by default the repository's.")
         @Nullable String rate,
     @Doc("Continue the VM's backups even if it was restored on another host.") boolean takeOver,
-    @Doc("If false, a retention that deletes existing history is refused as `not-confirmed`.") @Nullable Boolean confirmed) {
-  public CreateBackups(String repository, String what, boolean follow, boolean noSnapshot, @Nullable String keep, @Nullable String rate, boolean takeOver) {
+    @Doc("If false, a retention that deletes existing history is refused as `not-confirmed`.")
+        @Nullable Boolean confirmed) {
+  public CreateBackups(
+      String repository,
+      String what,
+      boolean follow,
+      boolean noSnapshot,
+      @Nullable String keep,
+      @Nullable String rate,
+      boolean takeOver) {
     this(repository, what, follow, noSnapshot, keep, rate, takeOver, null);
   }
 }

@@ -7,4 +7,5 @@ import io.varve.api.Doc;
 public record ReleaseBackup(
     @Doc("The repository's name.") String repository,
     @Doc("The name of the VM or the disk.") String name,
-    @Doc("The name of the snapshot, or at least eight digits of the backup's id.") String snapshot) {}
+    @Doc("The name of the snapshot, or at least eight digits of the backup's id.")
+        String snapshot) {}

@@ -21,6 +21,11 @@ public record StoredBackup(
     @Doc("The devices of the VM's disks that it lacks.") List<String> missingDisks,
     @Doc("The names of its disks, in the order of `files`.") List<String> disks,
     @Doc("The permanent id of the VM or the disk.") @Nullable UUID sourceId,
-    @Doc("The reason for its hold, which may be empty; absent unless it is held.") @Nullable String hold,
-    @Doc("When a backup that a user has named expires; absent for never.") @Nullable Instant expires,
-    @Doc("In a listing: why the retention keeps it, such as `daily`, `named` or `held`. Empty if the next backup deletes it.") List<String> keptAs) {}
+    @Doc("The reason for its hold, which may be empty; absent unless it is held.")
+        @Nullable String hold,
+    @Doc("When a backup that a user has named expires; absent for never.")
+        @Nullable Instant expires,
+    @Doc(
+            "In a listing: why the retention keeps it, such as `daily`, `named` or `held`. Empty if"
+                + " the next backup deletes it.")
+        List<String> keptAs) {}

@@ -15,5 +15,7 @@ public record RetentionEffect(
     @Doc("When the oldest one that stays was taken; null if there is none.")
         @Nullable Instant oldestKept,
     @Doc("The same as a sentence.") String text,
-    @Doc("How many more of them it deletes within a week, which would have stayed.") int deletedSoon,
-    @Doc("It deletes history that would have stayed, may do so, or ends a destination.") boolean destructive) {}
+    @Doc("How many more of them it deletes within a week, which would have stayed.")
+        int deletedSoon,
+    @Doc("It deletes history that would have stayed, may do so, or ends a destination.")
+        boolean destructive) {}

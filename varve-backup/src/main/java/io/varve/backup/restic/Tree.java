@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
-import java.nio.ByteBuffer;
-import io.varve.backup.store.Digests;
-
-import java.util.HexFormat;
-import java.security.MessageDigest;
 import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.backup.store.Digests;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -134,13 +134,14 @@ public record Tree(Map<String, File> files) {
   /// A hash of the files' names and blobs.
   public String digest() {
     MessageDigest digest = Digests.create("SHA-256");
-    new TreeMap<>(files).forEach((name, file) -> {
-      digest.update("%s/%d/%d/".formatted(name, file.size, file.runs()).getBytes(UTF_8));
-      for (int run = 0; run < file.runs(); run++) {
-        digest.update(Id.at(file.ids, run).bytes());
-        digest.update(ByteBuffer.allocate(Integer.BYTES).putInt(file.ends[run]).array());
-      }
-    });
+    new TreeMap<>(files)
+        .forEach((name, file) -> {
+          digest.update("%s/%d/%d/".formatted(name, file.size, file.runs()).getBytes(UTF_8));
+          for (int run = 0; run < file.runs(); run++) {
+            digest.update(Id.at(file.ids, run).bytes());
+            digest.update(ByteBuffer.allocate(Integer.BYTES).putInt(file.ends[run]).array());
+          }
+        });
     return HexFormat.of().formatHex(digest.digest());
   }
 

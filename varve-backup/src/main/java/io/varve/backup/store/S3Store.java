@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.store;
 
-import software.amazon.awssdk.services.s3.model.ExpirationStatus;
-import software.amazon.awssdk.services.s3.model.LifecycleRuleFilter;
-import software.amazon.awssdk.services.s3.model.LifecycleRule;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.ProblemCode;
@@ -44,8 +41,11 @@ import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.core.sync.ResponseTransformer;
 import software.amazon.awssdk.services.s3.S3Client;
+import software.amazon.awssdk.services.s3.model.ExpirationStatus;
 import software.amazon.awssdk.services.s3.model.GetObjectRequest;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
+import software.amazon.awssdk.services.s3.model.LifecycleRule;
+import software.amazon.awssdk.services.s3.model.LifecycleRuleFilter;
 import software.amazon.awssdk.services.s3.model.ListObjectVersionsResponse;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.ObjectLockMode;
@@ -388,33 +388,52 @@ public final class S3Store implements ObjectStore {
 
   /// @param key of an object that exists. Its version id needs no further permission
   public Versioning versioning(String key) {
-    String version = call("read", key, "GetObject", () -> client.headObject(each -> each.bucket(bucket).key(prefix + key))).versionId();
+    String version =
+        call(
+                "read",
+                key,
+                "GetObject",
+                () -> client.headObject(each -> each.bucket(bucket).key(prefix + key)))
+            .versionId();
     if (version == null || version.equals("null")) {
       return Versioning.OFF;
     }
-    return call("read", "the lifecycle rules", "GetLifecycleConfiguration", () -> {
-      try {
-        return client.getBucketLifecycleConfiguration(each -> each.bucket(bucket)).rules().stream().anyMatch(this::expiresOldPacks)
-            ? Versioning.EXPIRING : Versioning.PERMANENT;
-      } catch (AwsServiceException e) {
-        if (S3Errors.code(e).equals("NoSuchLifecycleConfiguration")) {
-          return Versioning.PERMANENT;
-        }
-        if (Set.of(400, 401, 403, 404, 405, 501).contains(e.statusCode())) {
-          return Versioning.UNKNOWN_EXPIRY;
-        }
-        throw e;
-      }
-    });
+    return call(
+        "read",
+        "the lifecycle rules",
+        "GetLifecycleConfiguration",
+        () -> {
+          try {
+            return client
+                    .getBucketLifecycleConfiguration(each -> each.bucket(bucket))
+                    .rules()
+                    .stream()
+                    .anyMatch(this::expiresOldPacks)
+                ? Versioning.EXPIRING
+                : Versioning.PERMANENT;
+          } catch (AwsServiceException e) {
+            if (S3Errors.code(e).equals("NoSuchLifecycleConfiguration")) {
+              return Versioning.PERMANENT;
+            }
+            if (Set.of(400, 401, 403, 404, 405, 501).contains(e.statusCode())) {
+              return Versioning.UNKNOWN_EXPIRY;
+            }
+            throw e;
+          }
+        });
   }
 
   @SuppressWarnings("deprecation") // Servers still return the prefix of a rule without a filter.
   private boolean expiresOldPacks(LifecycleRule rule) {
     LifecycleRuleFilter filter = rule.filter();
-    String start = filter == null ? rule.prefix() : filter.and() == null ? filter.prefix() : filter.and().prefix();
+    String start =
+        filter == null
+            ? rule.prefix()
+            : filter.and() == null ? filter.prefix() : filter.and().prefix();
     return rule.status() == ExpirationStatus.ENABLED
         && rule.noncurrentVersionExpiration() != null
-        && (filter == null || (filter.tag() == null && (filter.and() == null || filter.and().tags().isEmpty())))
+        && (filter == null
+            || (filter.tag() == null && (filter.and() == null || filter.and().tags().isEmpty())))
         && (prefix + "data/").startsWith(Objects.toString(start, ""));
   }
 

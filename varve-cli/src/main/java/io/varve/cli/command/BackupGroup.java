@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.backup.HoldBackup;
-import io.varve.api.backup.ReleaseBackup;
-
 import io.varve.api.backup.BackupListing;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.CheckBackups;
@@ -12,7 +9,9 @@ import io.varve.api.backup.CreateBackups;
 import io.varve.api.backup.CreatedBackup;
 import io.varve.api.backup.CreatedBackups;
 import io.varve.api.backup.DeleteBackup;
+import io.varve.api.backup.HoldBackup;
 import io.varve.api.backup.ListBackups;
+import io.varve.api.backup.ReleaseBackup;
 import io.varve.api.backup.StoredBackup;
 import io.varve.api.protection.BackUpHost;
 import io.varve.api.protection.HostBackup;
@@ -48,7 +47,10 @@ import picocli.CommandLine.Parameters;
       BackupGroup.Now.class,
       BackupGroup.Listing.class,
       BackupGroup.Check.class,
-      BackupGroup.Hold.class, BackupGroup.Release.class, BackupGroup.Delete.class })
+      BackupGroup.Hold.class,
+      BackupGroup.Release.class,
+      BackupGroup.Delete.class
+    })
 final class BackupGroup {
   private static String label(StoredBackup backup) {
     return backup.name() + "@" + backup.snapshot();
@@ -70,7 +72,8 @@ final class BackupGroup {
         "The retention is stored in the backup, and applies until --keep changes it. The first"
             + " backup of a VM uses the retention of its schedule; without a schedule, all backups"
             + " are kept. Only scheduled backups expire a scheduled backup. The manual backups of"
-            + " one day count as one, except in a run with --keep. The backup of a snapshot that you have named stays until you delete it, or until it expires.",
+            + " one day count as one, except in a run with --keep. The backup of a snapshot that"
+            + " you have named stays until you delete it, or until it expires.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -114,7 +117,20 @@ final class BackupGroup {
 
     @Override
     void run(Session session) throws IOException {
-      RetentionConsent.call(session, confirmed -> session.call(BackupOperations.CREATE, new CreateBackups(RepoGroup.name(repository), what, follow, noSnapshot, keep, rate, takeOver, confirmed)))
+      RetentionConsent.call(
+              session,
+              confirmed ->
+                  session.call(
+                      BackupOperations.CREATE,
+                      new CreateBackups(
+                          RepoGroup.name(repository),
+                          what,
+                          follow,
+                          noSnapshot,
+                          keep,
+                          rate,
+                          takeOver,
+                          confirmed)))
           .ifPresent(result -> print(session, result));
     }
 
@@ -148,7 +164,8 @@ final class BackupGroup {
       name = "now",
       description = {
         "Backs up all VMs of the rule for all domains now, whether or not they are due.",
-        "Each goes to all its destinations that are connected. A VM without any fails, but gets a snapshot for 7 days if it can have one. The schedules are not changed."
+        "Each goes to all its destinations that are connected. A VM without any fails, but gets a"
+            + " snapshot for 7 days if it can have one. The schedules are not changed."
       },
       footerHeading = "%nExample:%n",
       footer = "  varve backup now")
@@ -191,7 +208,8 @@ final class BackupGroup {
               Column.left("ID"),
               Column.left("TAKEN"),
               Column.right("DISKS"),
-              Column.right("SIZE"), Column.left("KEPT AS"));
+              Column.right("SIZE"),
+              Column.left("KEPT AS"));
       Function<StoredBackup, String> taken =
           Times.ofRows(session, listing.backups(), StoredBackup::name, StoredBackup::taken);
       for (StoredBackup each : listing.backups()) {
@@ -203,7 +221,8 @@ final class BackupGroup {
                 + (each.missingDisks().isEmpty()
                     ? ""
                     : ", lacks " + String.join(", ", each.missingDisks())),
-            session.size(each.sizeBytes()), each.keptAs().isEmpty() ? "-" : String.join(",", each.keptAs()));
+            session.size(each.sizeBytes()),
+            each.keptAs().isEmpty() ? "-" : String.join(",", each.keptAs()));
       }
       session.answer(listing, table, "no backups");
       report(session, listing.problems());
@@ -268,8 +287,10 @@ final class BackupGroup {
 
     @Override
     void run(Session session) throws IOException {
-      DeleteBackup request = new DeleteBackup(backup.repository(), backup.name(), backup.snapshot());
-      if (session.confirmed("Deletes the backup %s from '%s'.".formatted(backup.label, request.repository()))) {
+      DeleteBackup request =
+          new DeleteBackup(backup.repository(), backup.name(), backup.snapshot());
+      if (session.confirmed(
+          "Deletes the backup %s from '%s'.".formatted(backup.label, request.repository()))) {
         StoredBackup deleted = session.call(BackupOperations.DELETE, request);
         session.answer(deleted, "%s: backup %.8s deleted".formatted(label(deleted), deleted.id()));
       }
@@ -280,7 +301,8 @@ final class BackupGroup {
       name = "hold",
       description = {
         "Protects a backup from retention and from deletion.",
-        "The hold is stored in the repository, so it applies on every host. The backup gets another ID.",
+        "The hold is stored in the repository, so it applies on every host. The backup gets another"
+            + " ID.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve backup hold usb shop@auto-2027-07-14-0200 --reason audit")
@@ -292,9 +314,15 @@ final class BackupGroup {
 
     @Override
     void run(Session session) {
-      StoredBackup held = session.call(BackupOperations.HOLD, new HoldBackup(backup.repository(), backup.name(), backup.snapshot(), reason));
-      session.answer(held, "%s: held as %.8s".formatted(label(held), held.id()),
-          "  release it with: varve backup release %s %s@%.8s".formatted(backup.repository(), held.name(), held.id()));
+      StoredBackup held =
+          session.call(
+              BackupOperations.HOLD,
+              new HoldBackup(backup.repository(), backup.name(), backup.snapshot(), reason));
+      session.answer(
+          held,
+          "%s: held as %.8s".formatted(label(held), held.id()),
+          "  release it with: varve backup release %s %s@%.8s"
+              .formatted(backup.repository(), held.name(), held.id()));
     }
   }
 
@@ -308,7 +336,10 @@ final class BackupGroup {
 
     @Override
     void run(Session session) {
-      StoredBackup released = session.call(BackupOperations.RELEASE, new ReleaseBackup(backup.repository(), backup.name(), backup.snapshot()));
+      StoredBackup released =
+          session.call(
+              BackupOperations.RELEASE,
+              new ReleaseBackup(backup.repository(), backup.name(), backup.snapshot()));
       session.answer(released, label(released) + ": no longer held");
     }
   }
@@ -318,7 +349,10 @@ final class BackupGroup {
     @Parameters(index = "0", paramLabel = "REPO")
     String repository = "";
 
-    @Parameters(index = "1", paramLabel = "VM@SNAP", description = "the backup; or VM@ID, from 'varve backup list'")
+    @Parameters(
+        index = "1",
+        paramLabel = "VM@SNAP",
+        description = "the backup; or VM@ID, from 'varve backup list'")
     String label = "";
 
     String repository() {
@@ -336,7 +370,8 @@ final class BackupGroup {
     private String[] parts() {
       String[] parts = label.split("@", -1);
       if (parts.length != 2 || parts[0].isEmpty() || parts[1].isEmpty()) {
-        throw new UsageException("'" + label + "' does not name a backup", "write VM@SNAPSHOT or VM@ID");
+        throw new UsageException(
+            "'" + label + "' does not name a backup", "write VM@SNAPSHOT or VM@ID");
       }
       return parts;
     }

@@ -2,10 +2,10 @@
 package io.varve.cli.command;
 
 import io.varve.api.ApiException;
-import java.util.function.Function;
+import io.varve.ops.retention.RetentionChange;
 import java.io.IOException;
 import java.util.Optional;
-import io.varve.ops.retention.RetentionChange;
+import java.util.function.Function;
 
 /// Asks before a request whose retention deletes history.
 final class RetentionConsent {
@@ -21,7 +21,9 @@ final class RetentionConsent {
       if (!e.problem().code().equals(RetentionChange.NOT_CONFIRMED)) {
         throw e;
       }
-      return session.confirmed(e.problem().detail() + ".") ? Optional.of(request.apply(true)) : Optional.empty();
+      return session.confirmed(e.problem().detail() + ".")
+          ? Optional.of(request.apply(true))
+          : Optional.empty();
     }
   }
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import java.io.IOException;
-
 import io.varve.api.schedule.ListSchedules;
 import io.varve.api.schedule.RemoveSchedule;
 import io.varve.api.schedule.RemovedSchedule;
@@ -18,6 +16,7 @@ import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.ops.Enums;
+import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -106,7 +105,13 @@ final class ScheduleGroup {
 
     @Override
     void run(Session session) throws IOException {
-      RetentionConsent.call(session, confirmed -> session.call(ScheduleOperations.SET, new SetSchedule(what, keep, every, stopAt, freezeTimeout.text(), quiesce, at, confirmed)))
+      RetentionConsent.call(
+              session,
+              confirmed ->
+                  session.call(
+                      ScheduleOperations.SET,
+                      new SetSchedule(
+                          what, keep, every, stopAt, freezeTimeout.text(), quiesce, at, confirmed)))
           .ifPresent(saved -> print(session, saved));
     }
 

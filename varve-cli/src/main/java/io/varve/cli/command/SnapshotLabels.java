@@ -31,7 +31,9 @@ final class SnapshotLabels {
         "Protects a storage snapshot from deletion, also together with its disk. A refused",
         "delete names the holder and the reason. The hold survives a rescan of the pool. The",
         "snapshot can still be read, cloned, renamed and reverted to. VM@NAME holds it on all",
-        "its disks, and POOL/DISK@NAME on one. For a backup, use 'varve backup hold'.", }, footerHeading = "%nExamples:%n",
+        "its disks, and POOL/DISK@NAME on one. For a backup, use 'varve backup hold'.",
+      },
+      footerHeading = "%nExamples:%n",
       footer = {
         "  varve snapshot hold shop@quarter --reason 'audit until March'",
         "  varve snapshot release shop@quarter",

@@ -333,6 +333,8 @@ final class StatusAction extends Action {
     if (there == null || keep == null || there.equals(keep)) {
       return keep;
     }
-    return vm.snapshots() == 0 && vm.newestSnapshot() != null ? there : "%s (copies %s)".formatted(keep, there);
+    return vm.snapshots() == 0 && vm.newestSnapshot() != null
+        ? there
+        : "%s (copies %s)".formatted(keep, there);
   }
 }

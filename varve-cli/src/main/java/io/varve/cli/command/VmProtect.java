@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.model.Keep;
 import io.varve.api.protection.GroupProtection;
 import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ListHostRules;
@@ -19,6 +18,7 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.ClosedOutputException;
+import io.varve.engine.model.Keep;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
 import java.io.IOException;
@@ -77,10 +77,10 @@ import picocli.CommandLine.Parameters;
     title = "Retention and destinations",
     options = {"--dest-keep", "--away"},
     text =
-        "A retention counts snapshots, and is not a period: 1y keeps one, and 12mo one"
-            + " for each of twelve months. A change that deletes history, or drops a destination, asks first; a script needs --yes. If libvirt cannot start the VM with as many snapshots as"
-            + " --keep needs, the VM keeps the newest that fit, and its destinations keep the"
-            + " others.")
+        "A retention counts snapshots, and is not a period: 1y keeps one, and 12mo one for each of"
+            + " twelve months. A change that deletes history, or drops a destination, asks first; a"
+            + " script needs --yes. If libvirt cannot start the VM with as many snapshots as --keep"
+            + " needs, the VM keeps the newest that fit, and its destinations keep the others.")
 @OptionGroup(
     title = "Which VMs and disks",
     options = {"--except", "--exclude", "--forget-disk", "--libvirt"},
@@ -128,7 +128,8 @@ final class VmProtect extends Action {
       names = "--dest-keep",
       paramLabel = "RULE",
       description =
-          "the retention of backups and replicas, such as 7d,4w,6mo; or all, to keep everything; or unset, to keep at least what --keep does")
+          "the retention of backups and replicas, such as 7d,4w,6mo; or all, to keep everything; or"
+              + " unset, to keep at least what --keep does")
   @Nullable String destKeep;
 
   @Option(
@@ -329,7 +330,8 @@ final class VmProtect extends Action {
     list.refuse(!forgetDisk.isEmpty(), "--forget-disk");
     if (!dryRun && (off || !session.json() || needsConsent(session))) {
       List<ProtectionReport> plans = callForGroup(session, list, true).vms();
-      if (!off && !session.json()) { plans.forEach(plan -> announce(session, plan));
+      if (!off && !session.json()) {
+        plans.forEach(plan -> announce(session, plan));
       }
       if (needsConsent(session) && !confirmed(session, plans)) {
         return;
@@ -395,7 +397,11 @@ final class VmProtect extends Action {
 
   /// True if the plan may have to be confirmed.
   private boolean needsConsent(Session session) {
-    return asks(session) || (!dryRun && !off && session.asks() && (keep != null || destKeep != null || !to.isEmpty() || !unset.isEmpty()));
+    return asks(session)
+        || (!dryRun
+            && !off
+            && session.asks()
+            && (keep != null || destKeep != null || !to.isEmpty() || !unset.isEmpty()));
   }
 
   /// True if a person answers the questions.
@@ -404,13 +410,13 @@ final class VmProtect extends Action {
     return !dryRun && !off && !session.json() && session.asks() && tty.in() && tty.err();
   }
 
-  private boolean confirmed(Session session, List<ProtectionReport> plans)
-      throws IOException {
+  private boolean confirmed(Session session, List<ProtectionReport> plans) throws IOException {
     List<String> deletions = new ArrayList<>();
     for (ProtectionReport plan : plans) {
       plan.retention().stream()
           // Without an answer, the mirrors keep their data.
-          .filter(each -> each.destructive() && (asks(session) || !each.keep().equals(Keep.NONE.toString())))
+          .filter(each ->
+              each.destructive() && (asks(session) || !each.keep().equals(Keep.NONE.toString())))
           .forEach(each -> deletions.add("  vm %s, %s".formatted(plan.vm(), each.text())));
     }
     if (deletions.isEmpty()) {

@@ -11,7 +11,6 @@ import io.varve.ffi.SystemCallException;
 import io.varve.ffi.internal.Mount;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -24,7 +23,6 @@ import java.util.stream.Stream;
 /// Tells a mounted drive from its empty mount point.
 public final class MountPoints {
   private static final Path CONFIGURED = Path.of("/etc/fstab");
-  
 
   /// A file by which the user shows that a directory is no mount point.
   public static final String KEEP = ".keep";

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.history;
 
-import java.time.temporal.ChronoUnit;
-import java.util.EnumSet;
-import java.util.function.Function;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.time.Instant;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.KeepReason;
-import java.util.List;
-import java.time.LocalDate;
 import io.varve.engine.replica.ManualBackups;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 import java.util.Objects;
-import java.util.function.Predicate;
 import java.util.Set;
 import java.util.UUID;
-import java.time.ZoneId;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /// Decides which states of one history stay, and why: the snapshots of a disk or a replica, or the
 /// backups of a VM. It does no I/O.
@@ -67,7 +67,8 @@ public record RetentionDecision(Keep keep, ZoneId zone, Instant now, boolean cou
     Map<List<State>, Reasons> evaluated = new HashMap<>();
     Function<List<State>, Reasons> rule = some -> evaluated.computeIfAbsent(some, this::byRule);
     Set<State> expired =
-        Set.copyOf(dates.expired(keep, State::isScheduled, zone, some -> rule.apply(some).others(some)));
+        Set.copyOf(
+            dates.expired(keep, State::isScheduled, zone, some -> rule.apply(some).others(some)));
     List<State> dated = dates.dated();
     Set<State> trusted = Set.copyOf(dated);
     Instant today = now.atZone(zone).truncatedTo(ChronoUnit.DAYS).toInstant();
@@ -78,7 +79,10 @@ public record RetentionDecision(Keep keep, ZoneId zone, Instant now, boolean cou
       reasons.addAll(byRule.of(each));
       // A manual state that a wrong clock has dated may be from today.
       boolean doubtful =
-          !countsEachManual && each.origin == Origin.MANUAL && !trusted.contains(each) && !dates.latest(each).isBefore(today);
+          !countsEachManual
+              && each.origin == Origin.MANUAL
+              && !trusted.contains(each)
+              && !dates.latest(each).isBefore(today);
       if (doubtful || (reasons.isEmpty() && !expired.contains(each))) {
         reasons.add(KeepReason.CLOCK);
       }
@@ -113,7 +117,10 @@ public record RetentionDecision(Keep keep, ZoneId zone, Instant now, boolean cou
     Reasons reasons = counted(history, date);
     List<State> distinct = withoutCopies(history);
     if (distinct.size() < history.size()) {
-      counted(distinct, date).kept.keySet().forEach(each -> reasons.add(each, Set.of(KeepReason.DISTINCT)));
+      counted(distinct, date)
+          .kept
+          .keySet()
+          .forEach(each -> reasons.add(each, Set.of(KeepReason.DISTINCT)));
     }
     for (State each : reasons.others(history)) {
       if (isLastOfADisk(each, history, date)) {
@@ -127,7 +134,8 @@ public record RetentionDecision(Keep keep, ZoneId zone, Instant now, boolean cou
       lastOfKind.put(previous.isScheduled(), previous);
       if (previous.generation < history.get(i).generation) {
         for (State last : lastOfKind.values()) {
-          if (!keep.past(history.reversed(), each -> !each.equals(last), date, now, zone).contains(last)) {
+          if (!keep.past(history.reversed(), each -> !each.equals(last), date, now, zone)
+              .contains(last)) {
             reasons.add(last, Set.of(KeepReason.BEFORE_RESTORE));
           }
         }
@@ -136,8 +144,8 @@ public record RetentionDecision(Keep keep, ZoneId zone, Instant now, boolean cou
     return reasons;
   }
 
-  /// A scheduled state belongs to the period of its contents, even if it was stored later. So does a
-  /// restored or reverted one, which must displace no newer contents.
+  /// A scheduled state belongs to the period of its contents, even if it was stored later. So does
+  /// a restored or reverted one, which must displace no newer contents.
   private static Function<State, Instant> dates(List<State> history) {
     Map<State, Instant> dates = new HashMap<>();
     Instant newest = Instant.MIN;
@@ -153,8 +161,10 @@ public record RetentionDecision(Keep keep, ZoneId zone, Instant now, boolean cou
     List<State> newestFirst = history.reversed();
     Set<State> expired = Set.copyOf(keep.past(newestFirst, State::isScheduled, date, now, zone));
     Reasons reasons = new Reasons();
-    for (Predicate<State> kind : List.<Predicate<State>>of(State::isScheduled, each -> !each.isScheduled(), _ -> true)) {
-      keep.reasons(newestFirst.stream().filter(kind).toList(), date, now, zone).forEach(reasons::add);
+    for (Predicate<State> kind :
+        List.<Predicate<State>>of(State::isScheduled, each -> !each.isScheduled(), _ -> true)) {
+      keep.reasons(newestFirst.stream().filter(kind).toList(), date, now, zone)
+          .forEach(reasons::add);
     }
     reasons.kept.keySet().removeAll(expired);
     if (!countsEachManual) {
@@ -181,7 +191,8 @@ public record RetentionDecision(Keep keep, ZoneId zone, Instant now, boolean cou
     LocalDate day = LocalDate.ofInstant(date.apply(state), zone);
     List<State> later =
         history.subList(history.indexOf(state) + 1, history.size()).stream()
-            .filter(each -> each.isScheduled() && LocalDate.ofInstant(date.apply(each), zone).equals(day))
+            .filter(each ->
+                each.isScheduled() && LocalDate.ofInstant(date.apply(each), zone).equals(day))
             .toList();
     Set<String> lost = new HashSet<>(state.disks);
     later.forEach(each -> lost.removeAll(each.disks));

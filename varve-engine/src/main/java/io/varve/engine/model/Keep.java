@@ -1,21 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.model;
 
-import java.util.function.BiConsumer;
-import java.util.EnumSet;
-import java.util.HashMap;
-import java.util.Map;
-
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -32,7 +31,13 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
   private static final ChronoUnit[] STEPS = {
     ChronoUnit.HOURS, ChronoUnit.DAYS, ChronoUnit.WEEKS, ChronoUnit.MONTHS, ChronoUnit.YEARS
   };
-  private static final List<KeepReason> PERIODS = List.of(KeepReason.HOURLY, KeepReason.DAILY, KeepReason.WEEKLY, KeepReason.MONTHLY, KeepReason.YEARLY);
+  private static final List<KeepReason> PERIODS =
+      List.of(
+          KeepReason.HOURLY,
+          KeepReason.DAILY,
+          KeepReason.WEEKLY,
+          KeepReason.MONTHLY,
+          KeepReason.YEARLY);
   private static final int MAX_COUNT = 1_000_000;
 
   /// Matches one unit and its count, in either order, with the separator that follows.

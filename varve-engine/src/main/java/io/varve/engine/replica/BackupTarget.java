@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.replica;
 
-import java.time.Instant;
-
 import java.io.IOException;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -27,7 +26,10 @@ public interface BackupTarget {
       UUID id,
       @Nullable ReplicaState state,
       List<Disk> disks,
-      StateFiles reader, boolean takeOver, @Nullable String settings, @Nullable Instant expires) {}
+      StateFiles reader,
+      boolean takeOver,
+      @Nullable String settings,
+      @Nullable Instant expires) {}
 
   /// @param name unique in its [Source]
   /// @param address its name in [Source#reader]

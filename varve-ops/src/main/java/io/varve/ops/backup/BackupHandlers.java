@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.backup;
 
-import java.util.Map;
-import io.varve.engine.text.Names;
-import io.varve.image.words.ShellWord;
-
 import io.varve.api.ApiException;
 import io.varve.api.backup.BackupListing;
 import io.varve.api.backup.BackupOperations;
@@ -37,6 +33,8 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Keep;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.text.Names;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
@@ -47,6 +45,7 @@ import io.varve.ops.repository.RepositoryTarget;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Function;
@@ -68,13 +67,25 @@ public final class BackupHandlers {
     handlers.add(BackupOperations.LIST, BackupHandlers::list);
     handlers.add(BackupOperations.CHECK, BackupHandlers::check);
     handlers.add(BackupOperations.DELETE, BackupHandlers::delete);
-    handlers.add(BackupOperations.HOLD, (request, context) -> {
-      String reason = Objects.requireNonNullElse(request.reason(), "");
-      Names.checkText("reason", reason);
-      return setHold(request.repository(), list -> list.select(request.name(), request.snapshot()), reason, context);
-    });
-    handlers.add(BackupOperations.RELEASE, (request, context) ->
-        setHold(request.repository(), list -> list.select(request.name(), request.snapshot()), null, context));
+    handlers.add(
+        BackupOperations.HOLD,
+        (request, context) -> {
+          String reason = Objects.requireNonNullElse(request.reason(), "");
+          Names.checkText("reason", reason);
+          return setHold(
+              request.repository(),
+              list -> list.select(request.name(), request.snapshot()),
+              reason,
+              context);
+        });
+    handlers.add(
+        BackupOperations.RELEASE,
+        (request, context) ->
+            setHold(
+                request.repository(),
+                list -> list.select(request.name(), request.snapshot()),
+                null,
+                context));
   }
 
   private static CreatedBackups create(CreateBackups request, OperationContext context)
@@ -98,9 +109,7 @@ public final class BackupHandlers {
                 false,
                 request.takeOver()),
             new RepositoryTarget.Options(
-                keep, RepositoryHandlers.rate(request.rate()),
-                true,
-                backups::add),
+                keep, RepositoryHandlers.rate(request.rate()), true, backups::add),
             context);
     List<String> warnings = new ArrayList<>();
     for (Transfer transfer : transfers.copies()) {
@@ -114,8 +123,9 @@ public final class BackupHandlers {
     for (Repository.Written each : backups) {
       Manifest backup = each.backup().manifest();
       if (given != null && !given.equals(backup.keep())) {
-        warnings.add("%s keeps more than %s, because its schedule does; to keep less: varve vm protect %s --dest-keep %s"
-            .formatted(to, given, ShellWord.of(backup.name()), given));
+        warnings.add(
+            "%s keeps more than %s, because its schedule does; to keep less: varve vm protect %s --dest-keep %s"
+                .formatted(to, given, ShellWord.of(backup.name()), given));
       }
     }
     warnings.addAll(transfers.warnings());
@@ -146,8 +156,13 @@ public final class BackupHandlers {
         context.warn("the last check found these damaged: " + String.join(", ", damaged));
       }
       List<Backup> selected = list.backups().stream().filter(matching(request.match())).toList();
-      Map<String, List<String>> reasons = BackupRetentions.reasons(context, Destinations.ofRepository(request.repository()), repository, list, selected);
-      return new BackupListing(selected.stream().map(each -> of(each, reasons.getOrDefault(each.id(), List.of()))).toList(),
+      Map<String, List<String>> reasons =
+          BackupRetentions.reasons(
+              context, Destinations.ofRepository(request.repository()), repository, list, selected);
+      return new BackupListing(
+          selected.stream()
+              .map(each -> of(each, reasons.getOrDefault(each.id(), List.of())))
+              .toList(),
           list.damage());
     }
   }
@@ -230,8 +245,14 @@ public final class BackupHandlers {
   }
 
   /// @param reason null to release it
-  private static StoredBackup setHold(String name, Function<BackupList, Backup> selection, @Nullable String reason, OperationContext context) throws IOException {
-    Repositories.Entry entry = RepositoryAccess.writable(context, Destinations.ofRepository(name).name());
+  private static StoredBackup setHold(
+      String name,
+      Function<BackupList, Backup> selection,
+      @Nullable String reason,
+      OperationContext context)
+      throws IOException {
+    Repositories.Entry entry =
+        RepositoryAccess.writable(context, Destinations.ofRepository(name).name());
     try (Repository repository = RepositoryAccess.open(context, entry)) {
       return of(repository.setHold(selection.apply(repository.list()), reason));
     }
@@ -282,5 +303,9 @@ public final class BackupHandlers {
         Objects.toString(manifest.keep(), null),
         state == null ? List.of() : state.missingDisks(),
         manifest.disks().stream().map(Manifest.Disk::name).toList(),
-        manifest.source(), backup.hold(), manifest.expires(), keptAs); }
+        manifest.source(),
+        backup.hold(),
+        manifest.expires(),
+        keptAs);
+  }
 }

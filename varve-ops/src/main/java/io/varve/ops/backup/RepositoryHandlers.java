@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.backup;
 
-import io.varve.backup.OldVersions;
-
 import io.varve.api.ApiException;
 import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.AddedRepository;
 import io.varve.api.backup.BackupRepository;
 import io.varve.api.backup.NameRepository;
 import io.varve.backup.AutoPrune;
+import io.varve.backup.OldVersions;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.backup.RepositoryDrive;
@@ -84,9 +83,14 @@ final class RepositoryHandlers {
             .withVerify(verify(request, known == null ? settings : known.settings()));
     String resticProblem = AutoPrune.resticProblem(context.environment());
     if (resticProblem != null && settings.autoPrune()) {
-      throw new RefusedException(ProblemCode.NOT_ALLOWED_HERE, "upkeep could not prune it: " + resticProblem, AutoPrune.NO_RESTIC.cure() + " Or use --no-auto-prune.");
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "upkeep could not prune it: " + resticProblem,
+          AutoPrune.NO_RESTIC.cure() + " Or use --no-auto-prune.");
     } else if (resticProblem != null) {
-      context.warn("%s; to prune it, or to restore without Varve, install restic 0.14 or later".formatted(resticProblem));
+      context.warn(
+          "%s; to prune it, or to restore without Varve, install restic 0.14 or later"
+              .formatted(resticProblem));
     }
     RepositorySetup.Added added =
         RepositorySetup.add(
@@ -123,7 +127,8 @@ final class RepositoryHandlers {
       context.warn("upkeep cannot prune it until you install restic");
     }
     new OldVersions(home, added.entry()).check(RepositoryAccess.environment(context), false);
- S3Settings s3 = settings.s3(); HttpProxy proxy = s3 == null ? null : HttpProxy.of(s3, context.environment());
+    S3Settings s3 = settings.s3();
+    HttpProxy proxy = s3 == null ? null : HttpProxy.of(s3, context.environment());
     if (proxy != null) {
       context.warn(
           "%s is not stored; set that variable for the service varve-upkeep too".formatted(proxy));

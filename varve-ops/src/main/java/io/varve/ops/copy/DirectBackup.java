@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
-import io.varve.engine.model.SnapshotRemark;
-
 import io.varve.backup.ChunkCache;
 import io.varve.backup.DirectRead;
 import io.varve.backup.TrackingException;
@@ -15,6 +13,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.BackupTarget;
@@ -57,7 +56,9 @@ public final class DirectBackup {
   public record Request(
       String vm,
       String name,
-      boolean automatic, SnapshotRemark remark, VmSnapshotSpec spec,
+      boolean automatic,
+      SnapshotRemark remark,
+      VmSnapshotSpec spec,
       boolean takeOver,
       boolean followed) {
 
@@ -405,7 +406,10 @@ public final class DirectBackup {
     Destination to = pending.firstEntry().getKey();
     try {
       BackupTarget.Stored result =
-          pending.firstEntry().getValue().store(read.source(request.takeOver, settings.get(to), request.remark.expires()));
+          pending
+              .firstEntry()
+              .getValue()
+              .store(read.source(request.takeOver, settings.get(to), request.remark.expires()));
       engine.stored(state, to.toString(), result.generation());
       stored.put(to, result);
       notes.addAll(result.notes());

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
-import io.varve.engine.file.RepositoryFolder;
-
 import io.varve.backup.Repositories;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.RefusedException;
 import io.varve.engine.file.Presence;
+import io.varve.engine.file.RepositoryFolder;
 import io.varve.engine.replica.Destination;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
@@ -37,7 +36,10 @@ public record LocalDrive(Destination place, Presence presence, String add) {
             presence,
             switch (presence.state()) {
               case UNKNOWN -> "varve pool rescan " + path;
-              case BLANK -> RepositoryFolder.isAt(presence.path()) ? "varve repo add NAME %s --password-file FILE".formatted(path) : "varve pool create NAME " + path;
+              case BLANK ->
+                  RepositoryFolder.isAt(presence.path())
+                      ? "varve repo add NAME %s --password-file FILE".formatted(path)
+                      : "varve pool create NAME " + path;
               default -> "";
             }));
   }

@@ -16,14 +16,12 @@ import io.varve.ops.Problems;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
-import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.protection.ProtectionHandlers;
 import io.varve.ops.protection.SettingsCapture;
 import io.varve.ops.run.RunRecorder;
 import io.varve.ops.sharing.Router;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.HashMap;
@@ -177,8 +175,6 @@ final class RequestContext implements OperationContext, ProgressListener {
   public @Nullable String hostSettings(VmView vm, String to, boolean followed) {
     return new SettingsCapture(this).of(vm, to, followed);
   }
-
-  
 
   @Override
   public void replanProtection(String vm) throws IOException {

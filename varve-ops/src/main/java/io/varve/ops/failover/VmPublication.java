@@ -2,16 +2,17 @@
 package io.varve.ops.failover;
 
 import io.varve.api.ApiException;
-import io.varve.ops.OperationContext;
-import io.varve.engine.shared.PortableVm;
-import io.varve.ops.Problems;
-import io.varve.engine.shared.Takeovers;
-import java.util.UUID;
 import io.varve.engine.VarveException;
-
+import io.varve.engine.shared.PortableVm;
+import io.varve.engine.shared.Takeovers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;
-/// Gives a new VM its record in the cluster at once. Its server would only do so within seconds, and
+/// Gives a new VM its record in the cluster at once. Its server would only do so within seconds,
+// and
 /// no other host could reach the VM if this one stopped meanwhile.
+import java.util.UUID;
+
 public final class VmPublication {
   private VmPublication() {}
 
@@ -26,10 +27,13 @@ public final class VmPublication {
       UUID id = engine.idOf(name);
       PortableVm vm = id == null ? null : engine.describe(name);
       if (id != null && vm != null) {
-        new VmRecords(cluster.store()).create(VmRecord.of(id, vm, engine.poolsOf(vm), cluster.hostId()));
+        new VmRecords(cluster.store())
+            .create(VmRecord.of(id, vm, engine.poolsOf(vm), cluster.hostId()));
       }
     } catch (VarveException | ApiException e) {
-      context.warn("other hosts do not know VM '%s' until this host's server records it: %s".formatted(name, Problems.of(e).detail()));
+      context.warn(
+          "other hosts do not know VM '%s' until this host's server records it: %s"
+              .formatted(name, Problems.of(e).detail()));
     }
   }
 }

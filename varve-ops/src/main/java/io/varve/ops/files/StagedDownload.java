@@ -23,7 +23,7 @@ final class StagedDownload implements Download {
 
   private GuestFiles.@Nullable Copy copy;
   private boolean archive;
- private List<String> warnings = List.of();
+  private List<String> warnings = List.of();
 
   StagedDownload(String path) throws IOException {
     String last = path.replaceFirst("/+$", "").replaceFirst("(?s).*/", "");
@@ -37,13 +37,14 @@ final class StagedDownload implements Download {
     copy.requireComplete(name);
     archive = owners || !Files.isRegularFile(copy.file(), LinkOption.NOFOLLOW_LINKS);
     warnings = files.source().warnings();
- return copy.leftOut();
+    return copy.leftOut();
   }
 
   @Override
   public String name() {
     // A browser shows no warnings.
-    boolean partial = warnings.stream().anyMatch(each -> each.startsWith(GuestFileSystem.NOT_COPIED));
+    boolean partial =
+        warnings.stream().anyMatch(each -> each.startsWith(GuestFileSystem.NOT_COPIED));
     return archive ? name + (partial ? ".incomplete.tar" : ".tar") : name;
   }
 
@@ -52,7 +53,11 @@ final class StagedDownload implements Download {
     GuestFiles.Copy staged = Objects.requireNonNull(copy);
     if (archive) {
       OutputStream buffered = new BufferedOutputStream(out, 64 << 10);
-      new TarArchive(buffered, staged, name).write(warnings.stream().filter(each -> each.startsWith(GuestFileSystem.NOT_COPIED)).toList());
+      new TarArchive(buffered, staged, name)
+          .write(
+              warnings.stream()
+                  .filter(each -> each.startsWith(GuestFileSystem.NOT_COPIED))
+                  .toList());
       buffered.flush();
     } else {
       try (InputStream in = Files.newInputStream(staged.file(), LinkOption.NOFOLLOW_LINKS)) {

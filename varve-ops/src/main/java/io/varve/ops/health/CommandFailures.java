@@ -2,16 +2,16 @@
 package io.varve.ops.health;
 
 import io.varve.engine.model.FailureCause;
-import java.util.HashSet;
-import java.util.List;
-import io.varve.ops.OperationContext;
-import java.util.function.Predicate;
 import io.varve.engine.model.ScheduleSubject;
-import java.util.Set;
-
+import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 /// Makes the status fail for the VMs that a command has failed to protect or to back up. The next
 /// run of that command, or the next upkeep, replaces its result.
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+
 public final class CommandFailures {
   public static final FailureCause PROTECT = FailureCause.of(FailureCause.Step.OTHER, "vm-protect");
   public static final FailureCause BACKUP = FailureCause.of(FailureCause.Step.OTHER, "backup-now");
@@ -22,8 +22,10 @@ public final class CommandFailures {
   ///
   /// @param vms all that the command has covered
   /// @param failures each has `command` as its cause, and a VM as its subject
-  public static void record(OperationContext context, FailureCause command, List<String> vms, List<Failure> failures) {
-    Predicate<Failure> outdated = old -> old.cause().equals(command) && vms.contains(old.subject().name());
+  public static void record(
+      OperationContext context, FailureCause command, List<String> vms, List<Failure> failures) {
+    Predicate<Failure> outdated =
+        old -> old.cause().equals(command) && vms.contains(old.subject().name());
     UpkeepFailure.replace(context, outdated, null, List.of());
     if (!failures.isEmpty()) {
       Set<String> reported = new HashSet<>();
@@ -33,8 +35,14 @@ public final class CommandFailures {
           reported.add(ScheduleSubject.vm(each.subject).argument());
         }
       }
-      UpkeepFailure.replace(context, outdated, null,
-          failures.stream().filter(each -> !reported.contains(ScheduleSubject.vm(each.subject().name()).argument())).toList());
+      UpkeepFailure.replace(
+          context,
+          outdated,
+          null,
+          failures.stream()
+              .filter(
+                  each -> !reported.contains(ScheduleSubject.vm(each.subject().name()).argument()))
+              .toList());
     }
   }
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
-import io.varve.backup.OldVersions;
-
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.backup.AutoPrune;
+import io.varve.backup.OldVersions;
 import io.varve.backup.Repositories;
 import io.varve.backup.RepositoryDrive;
 import io.varve.backup.UnusedSpace;
@@ -47,10 +46,16 @@ record PruneCheck(OperationContext context, Findings found) {
     }
     OldVersions.Unexpired versions = new OldVersions(home, entry).last();
     if (versions != null) {
-      add(FindingCode.PRUNE_BLOCKED, entry,
-              "its bucket keeps deleted objects as old versions, and " + (versions.unreadable() ? "its lifecycle rules cannot be read" : "no lifecycle rule expires them"),
-              FixCommand.manual("Add a lifecycle rule that expires noncurrent versions%s. The next upkeep reads it, with s3:GetLifecycleConfiguration."
-                  .formatted(RepositoryLocks.isLocked(entry) ? " after the lock period" : "")))
+      add(
+              FindingCode.PRUNE_BLOCKED,
+              entry,
+              "its bucket keeps deleted objects as old versions, and "
+                  + (versions.unreadable()
+                      ? "its lifecycle rules cannot be read"
+                      : "no lifecycle rule expires them"),
+              FixCommand.manual(
+                  "Add a lifecycle rule that expires noncurrent versions%s. The next upkeep reads it, with s3:GetLifecycleConfiguration."
+                      .formatted(RepositoryLocks.isLocked(entry) ? " after the lock period" : "")))
           .urgentIf(versions.pruned() && !versions.unreadable());
     }
     if (drive == null && entry.settings().s3() == null) {

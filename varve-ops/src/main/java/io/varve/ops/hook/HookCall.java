@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
-import java.util.function.Consumer;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.hook.Hook;
@@ -27,6 +25,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -39,7 +38,7 @@ final class HookCall {
 
   private final OperationContext context;
   private final Map<String, Object> fields = new LinkedHashMap<>();
- private boolean partlyDelivered;
+  private boolean partlyDelivered;
 
   HookCall(OperationContext context, String event) {
     this.context = context;
@@ -74,8 +73,9 @@ final class HookCall {
         post(Objects.requireNonNull(hook.url()), hook.timeoutSeconds());
       }
       return null;
-    } catch (IOException e) { partlyDelivered = e instanceof MailSender.PartialDeliveryException;
- return "hook '%s' failed: %s".formatted(hook.name(), e.getMessage());
+    } catch (IOException e) {
+      partlyDelivered = e instanceof MailSender.PartialDeliveryException;
+      return "hook '%s' failed: %s".formatted(hook.name(), e.getMessage());
     } catch (TimeoutException _) {
       return "hook '%s' was stopped after %d s".formatted(hook.name(), hook.timeoutSeconds());
     } catch (InterruptedException _) {

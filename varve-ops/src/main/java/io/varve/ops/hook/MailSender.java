@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
-import java.util.stream.Collectors;
-
-import jakarta.mail.SendFailedException;
-import jakarta.mail.Address;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.hook.MailTarget;
+import jakarta.mail.Address;
 import jakarta.mail.AuthenticationFailedException;
 import jakarta.mail.Message;
 import jakarta.mail.MessagingException;
+import jakarta.mail.SendFailedException;
 import jakarta.mail.Session;
 import jakarta.mail.Transport;
 import jakarta.mail.internet.InternetAddress;
@@ -34,6 +32,7 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -73,9 +72,17 @@ record MailSender(MailTarget mail, @Nullable String password, String host) {
       delivery.get(seconds, TimeUnit.SECONDS);
     } catch (ExecutionException e) {
       Throwable cause = Objects.requireNonNull(e.getCause());
-      if (cause instanceof SendFailedException failed && addresses(failed.getValidSentAddresses()).findAny().isPresent()) {
-        String refused = Stream.concat(addresses(failed.getInvalidAddresses()), addresses(failed.getValidUnsentAddresses())).collect(Collectors.joining(", "));
-        throw new PartialDeliveryException("%s refused %s (%s); the other recipients got the mail".formatted(mail.server(), refused, explain(cause)), e);
+      if (cause instanceof SendFailedException failed
+          && addresses(failed.getValidSentAddresses()).findAny().isPresent()) {
+        String refused =
+            Stream.concat(
+                    addresses(failed.getInvalidAddresses()),
+                    addresses(failed.getValidUnsentAddresses()))
+                .collect(Collectors.joining(", "));
+        throw new PartialDeliveryException(
+            "%s refused %s (%s); the other recipients got the mail"
+                .formatted(mail.server(), refused, explain(cause)),
+            e);
       }
       throw new IOException(mail.server() + ": " + explain(cause), e);
     }

@@ -127,7 +127,8 @@ public final class NightReports {
     if (runs.isEmpty()) {
       return;
     }
-    String problem = call(runs, last == null ? checked.minus(FIRST) : last.time).deliver(hook, failures::add);
+    String problem =
+        call(runs, last == null ? checked.minus(FIRST) : last.time).deliver(hook, failures::add);
     new Deliveries(context).record(hook, problem, failures::add);
     if (problem != null) {
       failures.add(problem);

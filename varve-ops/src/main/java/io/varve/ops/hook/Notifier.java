@@ -89,7 +89,9 @@ public final class Notifier {
         continue;
       }
       List<Failure> alerts = List.copyOf(due.values());
-      String problem = call(context, alerts, earlier == null ? null : earlier.since()).deliver(hook, problems::add);
+      String problem =
+          call(context, alerts, earlier == null ? null : earlier.since())
+              .deliver(hook, problems::add);
       if (problem == null) {
         current.forEach(key -> sent.put(key, now));
         deliveries.forget(hook, problems::add);

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
-import io.varve.ops.json.ApiJson;
+import io.varve.api.sharing.RunHooks;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.file.RecordFolder;
+import io.varve.ops.json.ApiJson;
+import io.varve.ops.run.NamedLocks;
 import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.nio.file.Files;
-import java.io.IOException;
 import tools.jackson.core.JacksonException;
-import java.util.Map;
-import io.varve.ops.run.NamedLocks;
-import java.util.Objects;
-import java.nio.file.Path;
-import io.varve.engine.file.RecordFolder;
-import io.varve.api.sharing.RunHooks;
-import java.util.UUID;
 
-/// The snapshots whose after hooks are yet to run, so that upkeep can run them for a process that was
-/// killed. Each has a file in `hooks/pending`, which its process locks. Thread-safe.
+/// The snapshots whose after hooks are yet to run, so that upkeep can run them for a process that
+/// was killed. Each has a file in `hooks/pending`, which its process locks. Thread-safe.
 final class PendingHooks {
   private static final String SUFFIX = ".json";
 

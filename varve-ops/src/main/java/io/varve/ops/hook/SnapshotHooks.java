@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
-import java.io.Closeable;
-import io.varve.engine.file.HangGuard;
-import java.io.IOException;
-import io.varve.engine.text.Names;
-import org.jspecify.annotations.Nullable;
-import io.varve.ops.Problems;
-import io.varve.engine.view.VmDirectory;
-
 import io.varve.api.ApiException;
 import io.varve.api.hook.Hook;
 import io.varve.api.hook.HookEvent;
@@ -17,21 +9,28 @@ import io.varve.api.sharing.RunHooks;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
+import io.varve.engine.file.HangGuard;
+import io.varve.engine.text.Names;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import java.io.Closeable;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// Runs the home's hooks around each snapshot of a VM, a schedule or replication. In a cluster they
 /// run on the host of the disks.
 public final class SnapshotHooks implements Schedules.Hooks {
   private final OperationContext context;
   private final List<Hook> hooks;
- private final PendingHooks pending;
+  private final PendingHooks pending;
   private final Function<RunHooks, Optional<HookResults>> otherHost;
 
   /// @param unreadable receives the reason for each hook that cannot be run
@@ -42,7 +41,7 @@ public final class SnapshotHooks implements Schedules.Hooks {
       Function<RunHooks, Optional<HookResults>> otherHost) {
     this.otherHost = otherHost;
     this.context = context;
- this.pending = new PendingHooks(context.home());
+    this.pending = new PendingHooks(context.home());
     this.hooks = new HookStore(context.home()).list(unreadable);
   }
 
@@ -58,7 +57,9 @@ public final class SnapshotHooks implements Schedules.Hooks {
   /// Runs the hooks around a command's snapshot of some VMs. A hook's own command runs none.
   ///
   /// @throws RefusedException also if the snapshot was taken, and a hook has failed
-  public static <T> T around(OperationContext context, List<String> vms, String snapshot, HangGuard.Body<T> action) throws IOException {
+  public static <T> T around(
+      OperationContext context, List<String> vms, String snapshot, HangGuard.Body<T> action)
+      throws IOException {
     List<String> failures = new ArrayList<>();
     SnapshotHooks hooks = new SnapshotHooks(context, context::warn, _ -> Optional.empty());
     if (hooks.hooks.isEmpty() || context.environment().containsKey("VARVE_HOOK_SNAPSHOT")) {
@@ -70,7 +71,15 @@ public final class SnapshotHooks implements Schedules.Hooks {
     boolean taken = false;
     try {
       for (String vm : vms) {
-        List<String> disks = Names.isValid(vm) ? context.internals().vmDirectory().find(vm).map(VmDirectory.Listing::disks).orElse(List.of()) : List.of();
+        List<String> disks =
+            Names.isValid(vm)
+                ? context
+                    .internals()
+                    .vmDirectory()
+                    .find(vm)
+                    .map(VmDirectory.Listing::disks)
+                    .orElse(List.of())
+                : List.of();
         begun.add(new Schedules.Target(vm.replaceFirst(".*#", ""), disks, snapshot));
         hooks.before(begun.getLast(), failures::add);
       }
@@ -82,8 +91,10 @@ public final class SnapshotHooks implements Schedules.Hooks {
       }
     }
     if (!failures.isEmpty()) {
-      throw new RefusedException(ProblemCode.NOT_ALLOWED_HERE,
-          "@%s was taken, but %s".formatted(snapshot, String.join("; ", failures)), "List the hooks: varve hook list");
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "@%s was taken, but %s".formatted(snapshot, String.join("; ", failures)),
+          "List the hooks: varve hook list");
     }
     return result;
   }
@@ -100,7 +111,8 @@ public final class SnapshotHooks implements Schedules.Hooks {
         pending.add(request(target, false));
       }
     } catch (IOException e) {
-      context.warn("the after hooks would not run if this process were killed: " + Problems.of(e).detail());
+      context.warn(
+          "the after hooks would not run if this process were killed: " + Problems.of(e).detail());
     }
     run(request(target, null), failures);
   }

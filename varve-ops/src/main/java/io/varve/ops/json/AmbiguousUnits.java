@@ -2,7 +2,6 @@
 package io.varve.ops.json;
 
 import io.varve.api.ApiException;
-
 import io.varve.engine.text.Count;
 import java.util.Locale;
 import java.util.Optional;
@@ -45,9 +44,13 @@ public final class AmbiguousUnits {
     String cure =
         switch (name) {
           case "expires", "olderThan", "grace", "undeleteFor", "lock" ->
-              ofDuration(text).isEmpty() ? null : "write %dmin for minutes, or %dmo for months".formatted(count, count);
+              ofDuration(text).isEmpty()
+                  ? null
+                  : "write %dmin for minutes, or %dmo for months".formatted(count, count);
           case "keep", "destKeep" ->
-              DAYS_OR_LONGER.matcher(text.toLowerCase(Locale.ROOT)).find() ? null : "write %dmo for months, or %d for the last %d".formatted(count, count, count);
+              DAYS_OR_LONGER.matcher(text.toLowerCase(Locale.ROOT)).find()
+                  ? null
+                  : "write %dmo for months, or %d for the last %d".formatted(count, count, count);
           default -> null;
         };
     if (cure != null) {
@@ -73,6 +76,8 @@ public final class AmbiguousUnits {
       return Optional.empty();
     }
     long count = Long.parseLong(minutes.group(1));
-    return Optional.of("a retention counts snapshots: %dmin keeps the last %d, whatever their age".formatted(count, count));
+    return Optional.of(
+        "a retention counts snapshots: %dmin keeps the last %d, whatever their age"
+            .formatted(count, count));
   }
 }

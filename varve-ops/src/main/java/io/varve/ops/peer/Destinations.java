@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.peer;
 
-import java.nio.file.Path;
-import io.varve.engine.file.RepositoryFolder;
-
 import io.varve.api.ApiException;
+import io.varve.engine.file.RepositoryFolder;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.text.Names;
 import io.varve.image.words.ShellWord;
+import java.nio.file.Path;
 
 /// Checks the destinations that requests name.
 public final class Destinations {
@@ -44,7 +43,10 @@ public final class Destinations {
     return text.startsWith("/") || text.startsWith(".")
         ? ApiException.usage(
             "the destination must be a pool, but '" + text + "' is a directory",
-            text.indexOf(0) < 0 && RepositoryFolder.isAt(Path.of(text)) ? RepositoryFolder.advice(Path.of(text)) : "create a pool there and send to it: varve pool create copies " + ShellWord.of(text))
+            text.indexOf(0) < 0 && RepositoryFolder.isAt(Path.of(text))
+                ? RepositoryFolder.advice(Path.of(text))
+                : "create a pool there and send to it: varve pool create copies "
+                    + ShellWord.of(text))
         : ApiException.usage(
             "'" + text + "' is not a valid destination",
             "write POOL, HOST:POOL or USER@HOST:POOL, such as backup:main; or repo::NAME");

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.engine.text.Names;
-import io.varve.ops.repository.RepositoryAccess;
-
 import io.varve.engine.replica.Destination;
+import io.varve.engine.text.Names;
 import io.varve.ops.OperationContext;
+import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +22,10 @@ final class AuthorizedKeys {
   /// Their `--sender` keeps the hosts that share a pool from reading each other's replicas.
   static List<String> lines(OperationContext context, Destination to) throws IOException {
     String sender = RepositoryAccess.environment(context).host().replaceAll("[^A-Za-z0-9.-]", "-");
-    String line = "restrict,command=\"varve %s %s --sender " + (Names.isValid(sender) ? sender : "HOST") + "\" %s";
+    String line =
+        "restrict,command=\"varve %s %s --sender "
+            + (Names.isValid(sender) ? sender : "HOST")
+            + "\" %s";
     return List.of(
         line.formatted("disk receive", to.name(), publicKey(context)),
         line.formatted("copy serve", to.name(), "PUBLIC-KEY-FOR-RESTORES"));

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.health.CommandFailures;
-import io.varve.engine.replica.Destination;
-
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.SendDisks;
@@ -32,6 +29,7 @@ import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmStatus;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
@@ -42,6 +40,7 @@ import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.copy.DirectUpkeep;
 import io.varve.ops.copy.TransferResults;
+import io.varve.ops.health.CommandFailures;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.Notifier;
 import io.varve.ops.peer.Destinations;
@@ -119,8 +118,14 @@ final class ExtraBackup {
     }
     Run result = run.soFar().orElseThrow();
     // The tab or the terminal may be gone.
-    Notifier.send(context, failures(result, FailureCause.of(FailureCause.Step.SNAPSHOT).at(result.id()))).forEach(context::warn);
-    CommandFailures.record(context, CommandFailures.BACKUP, result.vms().stream().map(RunVm::name).toList(), failures(result, CommandFailures.BACKUP));
+    Notifier.send(
+            context, failures(result, FailureCause.of(FailureCause.Step.SNAPSHOT).at(result.id())))
+        .forEach(context::warn);
+    CommandFailures.record(
+        context,
+        CommandFailures.BACKUP,
+        result.vms().stream().map(RunVm::name).toList(),
+        failures(result, CommandFailures.BACKUP));
     return new HostBackup(
         result.vms().stream().allMatch(vm -> vm.state().hasSucceeded()), result.id(), result.vms());
   }
@@ -128,10 +133,16 @@ final class ExtraBackup {
   /// The first error of each VM.
   private static List<Failure> failures(Run result, FailureCause cause) {
     return result.vms().stream()
-        .flatMap(vm -> vm.messages().stream()
-            .filter(each -> each.level() == RunMessage.Level.ERROR)
-            .limit(1)
-            .map(each -> new Failure(EventSubject.vm(vm.name()), cause, each.text(), Objects.toString(each.cure(), ""))))
+        .flatMap(vm ->
+            vm.messages().stream()
+                .filter(each -> each.level() == RunMessage.Level.ERROR)
+                .limit(1)
+                .map(each ->
+                    new Failure(
+                        EventSubject.vm(vm.name()),
+                        cause,
+                        each.text(),
+                        Objects.toString(each.cure(), ""))))
         .toList();
   }
 
@@ -209,14 +220,20 @@ final class ExtraBackup {
     if (!connected.isEmpty()) {
       return;
     }
-    List<Destination> all = context.internals().vmDirectory().destinations(vm).stream().map(Destinations::parse).toList();
+    List<Destination> all =
+        context.internals().vmDirectory().destinations(vm).stream()
+            .map(Destinations::parse)
+            .toList();
     if (!values(policy, ProtectionSetting.DIRECT).isEmpty()) {
       throw DirectUpkeep.unreachable(vm, all);
     }
     snapshot(vm, !values(policy, ProtectionSetting.QUIESCE).isEmpty());
     throw ProtectionPlan.failure(
-        "it got only a snapshot on this host, because " + (all.isEmpty() ? "it has no destination" : "none of its destinations is connected"),
-        all.isEmpty() ? "Add one: varve vm protect --all --to repo::NAME" : "Connect and mount a drive.");
+        "it got only a snapshot on this host, because "
+            + (all.isEmpty() ? "it has no destination" : "none of its destinations is connected"),
+        all.isEmpty()
+            ? "Add one: varve vm protect --all --to repo::NAME"
+            : "Connect and mount a drive.");
   }
 
   /// A transfer takes a snapshot if the VM has changed, and reports to the run.

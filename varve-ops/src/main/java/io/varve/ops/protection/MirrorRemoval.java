@@ -64,7 +64,14 @@ record MirrorRemoval(OperationContext context, ProtectionPlan plan, List<String>
                 : "this deletes what only they keep: " + list);
     plan.retention.add(
         new RetentionEffect(
-            null, Keep.NONE.toString(), leftovers.snapshots().size(), only.size(), null, text, 0, !only.isEmpty()));
+            null,
+            Keep.NONE.toString(),
+            leftovers.snapshots().size(),
+            only.size(),
+            null,
+            text,
+            0,
+            !only.isEmpty()));
     plan.attempt(
         ProtectionPart.DISKS,
         text,

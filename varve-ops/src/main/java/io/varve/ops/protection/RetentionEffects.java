@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.peer.Destinations;
-import io.varve.ops.copy.ReplicaSchedules;
-import io.varve.ops.retention.RetentionChange;
-import io.varve.ops.schedule.ScheduleHandlers;
-import io.varve.engine.model.ScheduleSubject;
-import io.varve.api.schedule.SetSchedule;
-
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.RetentionEffect;
+import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.text.Count;
 import io.varve.engine.view.VmSchedules;
@@ -22,9 +17,13 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
+import io.varve.ops.copy.ReplicaSchedules;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.policy.ProtectionRecords;
+import io.varve.ops.retention.RetentionChange;
 import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.RetentionTimeline;
+import io.varve.ops.schedule.ScheduleHandlers;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -88,10 +87,23 @@ final class RetentionEffects {
       if (limit != null && !to.isRemotePool()) {
         limit(to, limit, isNew, away);
       } else if (history.destKeep() == null && !away) {
-        if (to.isLocalPool()) { ownOfReplicas(to, newKeep); } } }
+        if (to.isLocalPool()) {
+          ownOfReplicas(to, newKeep);
+        }
+      }
+    }
     for (String to : before.to()) {
       if (!destinations.contains(Destinations.parse(to))) {
-        plan.retention.add(new RetentionEffect(to, keep.toString(), 0, 0, null, to + " is no longer a destination, and gets no further states", 0, true));
+        plan.retention.add(
+            new RetentionEffect(
+                to,
+                keep.toString(),
+                0,
+                0,
+                null,
+                to + " is no longer a destination, and gets no further states",
+                0,
+                true));
       }
     }
     return longer;
@@ -192,12 +204,18 @@ final class RetentionEffects {
       }
       Keep both = there.keep().union(keep);
       String what = there.subject().argument();
-      if (newKeep && there.subject().kind() == ScheduleSubject.Kind.DISK && new ReplicaSchedules(context, plan.vm(), to).hasReplica(disk)) {
+      if (newKeep
+          && there.subject().kind() == ScheduleSubject.Kind.DISK
+          && new ReplicaSchedules(context, plan.vm(), to).hasReplica(disk)) {
         String text = "%s also keeps %s".formatted(there.subject().name(), keep.words());
-        plan.attempt(ProtectionPart.RETENTION, text, () -> {
-          ScheduleHandlers.set(new SetSchedule(what, both.toString(), null, null, null, null, null), context);
-          return text;
-        });
+        plan.attempt(
+            ProtectionPart.RETENTION,
+            text,
+            () -> {
+              ScheduleHandlers.set(
+                  new SetSchedule(what, both.toString(), null, null, null, null, null), context);
+              return text;
+            });
       } else {
         warn(to, there.keep(), "varve schedule set %s --keep %s".formatted(what, both));
       }
@@ -212,17 +230,17 @@ final class RetentionEffects {
 
   /// @param to null for the VM itself
   /// @param former [Keep#NONE] if it kept everything
- private void report(@Nullable Destination to, Keep former, Keep rule, VmSchedules.Expiry expiry) {
+  private void report(@Nullable Destination to, Keep former, Keep rule, VmSchedules.Expiry expiry) {
     Instant now = context.clock().instant();
     RetentionChange change = new RetentionChange(former, rule, after.every(), expiry, now);
- Instant oldest = expiry.kept().isEmpty() ? null : expiry.kept().getFirst();
+    Instant oldest = expiry.kept().isEmpty() ? null : expiry.kept().getFirst();
     boolean backups = to != null && to.isRepository();
     String noun = backups ? "backup" : "snapshot";
     List<String> facts = new ArrayList<>();
     if (oldest != null) {
       facts.add(
-          "%s, and the oldest that stays is %s old".formatted(change.describe(noun),
-                  age(Duration.between(oldest, now))));
+          "%s, and the oldest that stays is %s old"
+              .formatted(change.describe(noun), age(Duration.between(oldest, now))));
     }
     Duration reach = RetentionTimeline.reach(rule, after.every(), now);
     String one =
@@ -236,7 +254,9 @@ final class RetentionEffects {
             expiry.deleted(),
             oldest,
             "%s: retention %s %s"
-                .formatted(to == null ? "the VM" : to, rule, String.join("; it ", facts)), change.deletedSoon(), change.isDestructive()));
+                .formatted(to == null ? "the VM" : to, rule, String.join("; it ", facts)),
+            change.deletedSoon(),
+            change.isDestructive()));
   }
 
   private void add(RetentionEffect effect) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.retention.BackupForecast;
-
 import io.varve.backup.Backup;
 import io.varve.backup.BackupExpiry;
 import io.varve.backup.Inventory;
@@ -12,11 +10,10 @@ import io.varve.engine.replica.Destination;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.retention.BackupForecast;
 import io.varve.ops.retention.RetentionGate;
 import java.io.IOException;
-import java.time.Instant;
 import java.time.ZoneId;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -41,7 +38,12 @@ record StoredBackups(@Nullable Keep recorded, @Nullable Keep retention, VmSchedu
       Keep recorded = rule == null ? null : Objects.requireNonNullElse(rule.keep(), Keep.NONE);
       Keep retention = policy == null ? null : gate.retention(to, recorded, policy);
       Keep applied = Objects.requireNonNullElse(retention, Keep.NONE);
-      BackupExpiry expiry = new BackupExpiry(applied, gate.safeguards(to), ZoneId.systemDefault(), gate.countsEachBackup(to, recorded, applied));
+      BackupExpiry expiry =
+          new BackupExpiry(
+              applied,
+              gate.safeguards(to),
+              ZoneId.systemDefault(),
+              gate.countsEachBackup(to, recorded, applied));
       return new StoredBackups(recorded, retention, BackupForecast.of(repository, history, expiry));
     }
   }

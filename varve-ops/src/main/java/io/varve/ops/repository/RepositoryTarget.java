@@ -252,7 +252,9 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     if (text == null && previous == null) {
       return schedule.keep();
     }
-    return own == null || own.covers(schedule.keep()) || !isFollowed(schedule) ? own : own.union(schedule.keep());
+    return own == null || own.covers(schedule.keep()) || !isFollowed(schedule)
+        ? own
+        : own.union(schedule.keep());
   }
 
   private boolean isFollowed(Schedule schedule) {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.retention;
 
+import io.varve.backup.Backup;
+/// What a retention would do to the backups of one VM or disk.
 import io.varve.backup.BackupExpiry;
-import java.util.Collections;
-import java.time.Instant;
+import io.varve.backup.Repository;
 import io.varve.engine.model.KeepReason;
+import io.varve.engine.view.VmSchedules;
+import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
-import io.varve.engine.view.VmSchedules;
 
-import io.varve.backup.Repository;
-import io.varve.backup.Backup;
-/// What a retention would do to the backups of one VM or disk.
 public final class BackupForecast {
   /// No later backup ends these reasons.
   private static final Set<KeepReason> PERMANENT = Set.of(KeepReason.NAMED, KeepReason.HELD);
@@ -21,7 +21,8 @@ public final class BackupForecast {
   private BackupForecast() {}
 
   /// @param history oldest first
-  public static VmSchedules.Expiry of(Repository repository, List<Backup> history, BackupExpiry rule) {
+  public static VmSchedules.Expiry of(
+      Repository repository, List<Backup> history, BackupExpiry rule) {
     if (rule.keep().isNone()) {
       return new VmSchedules.Expiry(history.size(), times(history.stream()), List.of());
     }
@@ -30,7 +31,10 @@ public final class BackupForecast {
     return new VmSchedules.Expiry(
         history.size(),
         times(kept.stream()),
-        times(kept.stream().filter(each -> Collections.disjoint(PERMANENT, reasons.getOrDefault(each.id(), Set.of())))));
+        times(
+            kept.stream()
+                .filter(each ->
+                    Collections.disjoint(PERMANENT, reasons.getOrDefault(each.id(), Set.of())))));
   }
 
   private static List<Instant> times(Stream<Backup> backups) {

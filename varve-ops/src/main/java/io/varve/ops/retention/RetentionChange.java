@@ -2,25 +2,26 @@
 package io.varve.ops.retention;
 
 import io.varve.api.ApiException;
-import java.util.ArrayList;
-import io.varve.engine.model.Cadence;
-import io.varve.engine.text.Count;
-import java.time.Duration;
-import java.util.HashSet;
-import java.time.Instant;
-import io.varve.engine.model.Keep;
-import java.util.List;
 import io.varve.api.Problem;
-import java.util.Set;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
+import io.varve.engine.text.Count;
 import io.varve.engine.view.VmSchedules;
+import java.time.Duration;
+import java.time.Instant;
 import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 
 /// What a new retention costs, compared with the old one.
 ///
 /// @param before [Keep#NONE] if everything was kept
 /// @param every the interval of the coming snapshots or backups
 /// @param expiry what `after` does to the stored states now
-public record RetentionChange(Keep before, Keep after, Cadence every, VmSchedules.Expiry expiry, Instant now) {
+public record RetentionChange(
+    Keep before, Keep after, Cadence every, VmSchedules.Expiry expiry, Instant now) {
   private static final Duration HORIZON = Duration.ofDays(7);
   private static final int MAX_STEPS = 200;
 
@@ -36,7 +37,9 @@ public record RetentionChange(Keep before, Keep after, Cadence every, VmSchedule
     List<Instant> all = new ArrayList<>(expiry.expiring().stream().distinct().toList());
     Set<Instant> lost = new HashSet<>();
     Instant time = every.next(now, zone);
-    for (int step = 0; isShorter() && step < MAX_STEPS && !time.isAfter(now.plus(HORIZON)); step++) {
+    for (int step = 0;
+        isShorter() && step < MAX_STEPS && !time.isAfter(now.plus(HORIZON));
+        step++) {
       all.add(time);
       Set<Instant> expired = new HashSet<>(after.past(all, each -> each, time, zone));
       if (!before.isNone()) {
@@ -55,16 +58,23 @@ public record RetentionChange(Keep before, Keep after, Cadence every, VmSchedule
   /// Such as `deletes 2 of 5 backups now and 1 more within a week`.
   public String describe(String noun) {
     int soon = deletedSoon();
-    return "deletes %d of %s%s".formatted(
-        expiry.deleted(), Count.of(expiry.stored(), noun), soon == 0 ? "" : " now and %d more within a week".formatted(soon));
+    return "deletes %d of %s%s"
+        .formatted(
+            expiry.deleted(),
+            Count.of(expiry.stored(), noun),
+            soon == 0 ? "" : " now and %d more within a week".formatted(soon));
   }
 
   /// @param subject whose states they are
   /// @throws ApiException if it [is destructive][#isDestructive]
   public void requireHarmless(String subject, String noun) {
     if (isDestructive()) {
-      throw new ApiException(Problem.of(409, NOT_CONFIRMED,
-          "%s: retention %s %s".formatted(subject, after, describe(noun)), "To accept that, set `confirmed`."));
+      throw new ApiException(
+          Problem.of(
+              409,
+              NOT_CONFIRMED,
+              "%s: retention %s %s".formatted(subject, after, describe(noun)),
+              "To accept that, set `confirmed`."));
     }
   }
 }

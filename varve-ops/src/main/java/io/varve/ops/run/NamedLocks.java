@@ -2,15 +2,15 @@
 package io.varve.ops.run;
 
 import io.varve.engine.file.AtomicFile;
-import java.io.Closeable;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
-import java.nio.file.Files;
-import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 import io.varve.ffi.OpenFlag;
-import java.nio.file.Path;
 import io.varve.ops.Sha256;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /// Locks that end with their process. Each is one byte of the file `lock` in a directory.
 public record NamedLocks(Path folder) {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.schedule;
 
-import io.varve.backup.OldVersions;
-
 import io.varve.api.Permission;
+import io.varve.backup.OldVersions;
 import io.varve.backup.ReadBack;
 import io.varve.backup.Repositories;
 import io.varve.engine.CancelledException;
@@ -40,11 +39,14 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
       attempt(FailureCause.Step.SCRUB, () -> verify(home, entry, backUp));
     }
     if (entry.settings().autoPrune() && !DirectTransfers.isFirstBackupUnfinished(context, to)) {
-      attempt(FailureCause.Step.PRUNE, () -> prune(entry)); }
+      attempt(FailureCause.Step.PRUNE, () -> prune(entry));
+    }
     OldVersions versions = new OldVersions(home, entry);
     if (context.caller().has(Permission.ADMINISTER) && versions.last() != null) {
       // The bucket may have got its lifecycle rule.
-      attempt(FailureCause.Step.PRUNE, () -> versions.check(RepositoryAccess.environment(context), false));
+      attempt(
+          FailureCause.Step.PRUNE,
+          () -> versions.check(RepositoryAccess.environment(context), false));
     }
   }
 
@@ -94,8 +96,17 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
   private void prune(Repositories.Entry entry) throws IOException {
     Long bytes = RepositoryAccess.autoPrune(context, entry).runIfDue();
     if (bytes != null) {
-      boolean billed = new OldVersions(RepositoryAccess.of(context), entry).check(RepositoryAccess.environment(context), bytes > 0);
-      note("pruned and checked; %s %s".formatted(ByteSize.human(bytes), billed ? "deleted, which the bucket keeps as old versions until a lifecycle rule expires them" : "freed"));
+      boolean billed =
+          new OldVersions(RepositoryAccess.of(context), entry)
+              .check(RepositoryAccess.environment(context), bytes > 0);
+      note(
+          "pruned and checked; %s %s"
+              .formatted(
+                  ByteSize.human(bytes),
+                  billed
+                      ? "deleted, which the bucket keeps as old versions until a lifecycle rule"
+                            + " expires them"
+                      : "freed"));
     }
   }
 

@@ -105,7 +105,9 @@ final class UpkeepTask {
       if (!dryRun) {
         settleRuns();
         // The schedules report the hooks that are unreadable.
- attempt("hooks", () -> SharedUpkeep.snapshotHooks(context, _ -> {}).finishAbandoned(log::hookFailed));
+        attempt(
+            "hooks",
+            () -> SharedUpkeep.snapshotHooks(context, _ -> {}).finishAbandoned(log::hookFailed));
         attempt("settings", this::refreshSettings);
       }
       if (pool == null) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.scrub;
 
-import io.varve.engine.model.CopyView;
-
 import io.varve.api.scrub.DamagedFile;
 import io.varve.api.scrub.PoolScrub;
 import io.varve.engine.integrity.Damage;
@@ -10,6 +8,7 @@ import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.CopyView;
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
@@ -99,24 +98,29 @@ final class PoolScrubber {
 
   /// A named pool may have replicas of this one, or its originals.
   private List<ReplicaBlocks.Place> places(@Nullable Destination from) {
-    return from == null ? related()
+    return from == null
+        ? related()
         : from.isRepository()
             ? List.of(new ReplicaBlocks.Place(from, false))
             : List.of(new ReplicaBlocks.Place(from, false), new ReplicaBlocks.Place(from, true));
   }
 
-  /// The local sources of the pool's replicas, and then the replicas of its disks, local ones first.
+  /// The local sources of the pool's replicas, and then the replicas of its disks, local ones
+  /// first.
   private List<ReplicaBlocks.Place> related() {
     List<CopyView> copies = context.varve().copies().list((_, why) -> context.warn(why.reason()));
     Destination pool = Destinations.parse(spec.pool());
-    Stream<ReplicaBlocks.Place> sources = copies.stream()
-        .filter(copy -> Destinations.parse(copy.to()).withoutDisk().equals(pool))
-        .map(copy -> new ReplicaBlocks.Place(Destinations.parse(Addresses.pool(copy.disk())), true));
-    Stream<ReplicaBlocks.Place> replicas = copies.stream()
-        .filter(copy -> Addresses.pool(copy.disk()).equals(spec.pool()))
-        .map(copy -> Destinations.parse(copy.to()).withoutDisk())
-        .sorted(Comparator.comparing(to -> !to.isLocalPool()))
-        .map(to -> new ReplicaBlocks.Place(to, false));
+    Stream<ReplicaBlocks.Place> sources =
+        copies.stream()
+            .filter(copy -> Destinations.parse(copy.to()).withoutDisk().equals(pool))
+            .map(copy ->
+                new ReplicaBlocks.Place(Destinations.parse(Addresses.pool(copy.disk())), true));
+    Stream<ReplicaBlocks.Place> replicas =
+        copies.stream()
+            .filter(copy -> Addresses.pool(copy.disk()).equals(spec.pool()))
+            .map(copy -> Destinations.parse(copy.to()).withoutDisk())
+            .sorted(Comparator.comparing(to -> !to.isLocalPool()))
+            .map(to -> new ReplicaBlocks.Place(to, false));
     return Stream.concat(sources, replicas).distinct().toList();
   }
 

@@ -152,9 +152,7 @@ public final class ScrubHandlers {
     ScrubSchedule schedule = null;
     if (!request.every().equals("never")) {
       try {
-        schedule =
-            new ScrubSchedule(
-                TimeSpan.parse(request.every()), rate(request.rate()));
+        schedule = new ScrubSchedule(TimeSpan.parse(request.every()), rate(request.rate()));
       } catch (IllegalArgumentException e) {
         throw ApiException.usage("`every`: " + e.getMessage(), "give a time such as 30d, or never");
       }

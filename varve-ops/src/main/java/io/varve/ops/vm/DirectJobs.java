@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import java.time.temporal.ChronoUnit;
-import java.time.Instant;
-
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DeleteVmSnapshot;
@@ -26,6 +23,8 @@ import io.varve.ops.copy.DirectBackup;
 import io.varve.ops.copy.DirectUpkeep;
 import io.varve.ops.machine.VmResults;
 import java.io.IOException;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -55,7 +54,7 @@ final class DirectJobs extends MirrorJobs {
           "Omit --exclude. To leave a disk out of all backups: varve vm protect %s --exclude DEVICE"
               .formatted(vm));
     }
-    if (spec.memory() || spec.kind() == SnapshotKindChoice.COMPUTE ) {
+    if (spec.memory() || spec.kind() == SnapshotKindChoice.COMPUTE) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '%s' is backed up directly, so its snapshot is a backup, which has no memory or kind"
@@ -64,17 +63,17 @@ final class DirectJobs extends MirrorJobs {
     }
     try (DirectUpkeep backups = new DirectUpkeep(context)) {
       return describe(
-          vm, spec, remark.expires(), backups.backUp(
+          vm,
+          spec,
+          remark.expires(),
+          backups.backUp(
               new DirectBackup.Request(
-                  vm,
-                  Names.check("snapshot", request.name()),
-                  false, remark, spec,
-                  false,
-                  true)));
+                  vm, Names.check("snapshot", request.name()), false, remark, spec, false, true)));
     }
   }
 
-  private TakenVmSnapshot describe(String vm, VmSnapshotSpec spec, @Nullable Instant expires, DirectBackup.Result result) {
+  private TakenVmSnapshot describe(
+      String vm, VmSnapshotSpec spec, @Nullable Instant expires, DirectBackup.Result result) {
     String where =
         result.stored().keySet().stream()
             .map(Destination::toString)
@@ -95,7 +94,13 @@ final class DirectJobs extends MirrorJobs {
       context.warn(DirectUpkeep.notQuiesced(result.name(), notQuiesced));
     }
     List<String> notes = new ArrayList<>(result.notes());
-    notes.add("It is a backup in %s, and stays until %s.".formatted(where, expires == null ? "you delete it" : "the first backup after " + expires.truncatedTo(ChronoUnit.SECONDS)));
+    notes.add(
+        "It is a backup in %s, and stays until %s."
+            .formatted(
+                where,
+                expires == null
+                    ? "you delete it"
+                    : "the first backup after " + expires.truncatedTo(ChronoUnit.SECONDS)));
     List<ExcludedDisk> excluded = context.varve().vms().show(vm).excluded();
     return new TakenVmSnapshot(
         vm,

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.ops.hook.SnapshotHooks;
-
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.vm.DeleteGroupSnapshot;
@@ -30,6 +28,7 @@ import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.failover.VmMoves;
+import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.snapshot.Remarks;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -71,7 +70,16 @@ public final class GroupHandlers {
       adoptions.requireComplete();
     }
     VmGroups.Outcome taken =
-        SnapshotHooks.around(context, adoptions.vms(), request.name(), () -> adoptions.runBefore(() -> context.internals().groups().snapshot(adoptions.vms(), request.name(), spec, remark)));
+        SnapshotHooks.around(
+            context,
+            adoptions.vms(),
+            request.name(),
+            () ->
+                adoptions.runBefore(() ->
+                    context
+                        .internals()
+                        .groups()
+                        .snapshot(adoptions.vms(), request.name(), spec, remark)));
     return new TakenGroupSnapshot(
         request.name(),
         taken.pause().toNanos() / 1000,

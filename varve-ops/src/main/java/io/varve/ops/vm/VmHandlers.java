@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.ops.hook.SnapshotHooks;
-import io.varve.ops.failover.VmPublication;
-
 import io.varve.api.ApiException;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.snapshot.SnapshotOperations;
@@ -48,7 +45,9 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.failover.VmMoves;
+import io.varve.ops.failover.VmPublication;
 import io.varve.ops.hook.HookCoverage;
+import io.varve.ops.hook.SnapshotHooks;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.BackupPoolGuard;
@@ -160,8 +159,8 @@ public final class VmHandlers {
       }
     }
     MigrationWarnings.warn(context, vm);
- VmPublication.publish(context, vm.name());
- return VmResults.of(vm, context.varve());
+    VmPublication.publish(context, vm.name());
+    return VmResults.of(vm, context.varve());
   }
 
   private static Vm rename(RenameVm request, OperationContext context) throws IOException {
@@ -232,7 +231,11 @@ public final class VmHandlers {
                 Quiescing.AUTO, request.memory(), null, request.force(), kind, allExcept),
             request.quiesce(),
             request.freezeTimeout());
-    return SnapshotHooks.around(context, List.of(request.vm()), request.name(), () -> VmJobs.of(request.vm(), context).snapshot(request, spec, remark));
+    return SnapshotHooks.around(
+        context,
+        List.of(request.vm()),
+        request.name(),
+        () -> VmJobs.of(request.vm(), context).snapshot(request, spec, remark));
   }
 
   static VmRevertPreview previewRevert(RevertVm request, OperationContext context)

@@ -72,7 +72,10 @@ class AutoPruneTest {
 
   private List<String> calls() throws IOException {
     return Files.exists(folder.resolve("calls"))
-        ? Files.readAllLines(folder.resolve("calls")).stream().filter(call -> !call.equals("version")).toList() : List.of();
+        ? Files.readAllLines(folder.resolve("calls")).stream()
+            .filter(call -> !call.equals("version"))
+            .toList()
+        : List.of();
   }
 
   private void automate(String password) {

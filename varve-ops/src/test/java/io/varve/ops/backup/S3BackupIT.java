@@ -130,8 +130,11 @@ class S3BackupIT {
     UpkeepReport report = bed.upkeep();
     assertThat(report.ok()).as("%s", report).isTrue();
     assertThat(report.events()).anyMatch(event -> event.text().contains("keeps as old versions"));
-    assertThat(report.findings()).anyMatch(item -> item.urgent() && item.message().contains("no lifecycle rule"));
-    assertThat(bed.check(true).problems()).isEmpty(); server.restic(location).run("check").ok(); bed.restore("big", null, "earlier", false, unpruned);
+    assertThat(report.findings())
+        .anyMatch(item -> item.urgent() && item.message().contains("no lifecycle rule"));
+    assertThat(bed.check(true).problems()).isEmpty();
+    server.restic(location).run("check").ok();
+    bed.restore("big", null, "earlier", false, unpruned);
     assertThat(bed.content("main/earlier")).isEqualTo(before);
   }
 

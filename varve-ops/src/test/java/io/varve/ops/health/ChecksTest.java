@@ -233,8 +233,7 @@ class ChecksTest {
   void aDailyScrubIsOverdue(int hours, boolean overdue) {
     checksums.put(
         "p",
-        new IntegrityStatus(
-            1, 0, ago(hours), new ScrubSchedule(Duration.ofDays(1), 0), List.of()));
+        new IntegrityStatus(1, 0, ago(hours), new ScrubSchedule(Duration.ofDays(1), 0), List.of()));
     assertFinds(overdue ? "SCRUB_OVERDUE p" : "");
   }
 

@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.life;
 
-import java.util.ArrayDeque;
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.varve.api.backup.BackupOperations;
-import java.util.Deque;
-import java.time.Duration;
-import java.nio.file.Files;
-import java.util.HashMap;
-import java.util.HashSet;
 import io.varve.api.protection.HostProtection;
-import java.io.IOException;
-import java.util.List;
-import java.util.Map;
-import java.util.Objects;
-import io.varve.api.system.OverviewRow;
-import java.nio.file.Path;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.ScheduleOperations;
-import java.util.Set;
 import io.varve.api.schedule.UpkeepReport;
+import io.varve.api.system.OverviewRow;
 import io.varve.api.vm.VmOperations;
-
-import static org.assertj.core.api.Assertions.assertThat;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 
 /// A host with the README's rule, one VM in a pool and one with direct backups. The only retention
 /// that its oracle knows is the one that the status shows.
@@ -96,7 +96,12 @@ final class ShownRetentionLife {
     log.add("%s@named-%d".formatted(vm, serials));
     site.call(VmOperations.SNAPSHOT, Map.of("vm", vm, "name", "named-" + serials));
     if (vm.equals("app")) {
-      assertThat(site.call(BackupOperations.CREATE, Map.of("repository", "a", "what", "vm:app", "noSnapshot", true)).failed()).isEmpty();
+      assertThat(
+              site.call(
+                      BackupOperations.CREATE,
+                      Map.of("repository", "a", "what", "vm:app", "noSnapshot", true))
+                  .failed())
+          .isEmpty();
     }
     named.get(vm).add(serials);
     write(vm);
@@ -105,14 +110,19 @@ final class ShownRetentionLife {
 
   private void check() throws IOException {
     for (OverviewRow row : site.call(ProtectionOperations.STATUS, Map.of()).vms()) {
-      String shown = Objects.requireNonNullElse(row.protection().destKeep(), row.protection().keep());
+      String shown =
+          Objects.requireNonNullElse(row.protection().destKeep(), row.protection().keep());
       Deque<Integer> states = nightly.get(row.name());
       while (states.size() > Integer.parseInt(shown.replace("d", ""))) {
         states.removeFirst();
       }
       List<Integer> restorable = site.restorable(REPOSITORY, row.name());
-      assertThat(restorable).as("the backups of %s, which shows %s", row.name(), shown).containsAll(states);
-      assertThat(restorable.containsAll(named.get(row.name()))).as("%s has %s", restorable, named).isTrue();
+      assertThat(restorable)
+          .as("the backups of %s, which shows %s", row.name(), shown)
+          .containsAll(states);
+      assertThat(restorable.containsAll(named.get(row.name())))
+          .as("%s has %s", restorable, named)
+          .isTrue();
     }
   }
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.migration;
 
-import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
-
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.Problem;
@@ -18,6 +15,8 @@ import io.varve.api.migration.PeerMigrationOperations.GuestReport;
 import io.varve.api.migration.PreparedMigration;
 import io.varve.api.migration.VmMigration;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
@@ -212,8 +211,10 @@ public final class MigrationService {
     }
     List<String> cached = source.cachedDevices(request.vm());
     if (!cached.isEmpty()) {
-      throw new RefusedException(ProblemCode.VM_REFUSED,
-          "VM '%s' uses the host's page cache for %s, so a migration could corrupt its data".formatted(request.vm(), String.join(", ", cached)),
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' uses the host's page cache for %s, so a migration could corrupt its data"
+              .formatted(request.vm(), String.join(", ", cached)),
           "Start QEMU with cache=none on both hosts.");
     }
     MigrationSource.Begun begun = source.begin(request.vm(), to, Migration.Mode.PREPARED, null);

@@ -437,7 +437,7 @@ class MigrationIT {
     String memory = "unix:" + h3.sockets.resolve("f.memory");
 
     PreparedMigration prepared = prepare("f");
-qemu("f2", "format=qcow2,file=" + prepared.files().get("p/f"), "-incoming", memory);
+    qemu("f2", "format=qcow2,file=" + prepared.files().get("p/f"), "-incoming", memory);
     FinishMigration finish = new FinishMigration("f", "qmp:" + monitor("f2"));
 
     assertThatThrownBy(() -> h1.varve().vms().snapshot("f", "s", VmSnapshotSpec.PLAIN))

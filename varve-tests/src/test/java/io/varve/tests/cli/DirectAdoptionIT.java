@@ -137,7 +137,7 @@ class DirectAdoptionIT {
 
   @Test
   void aLongerRetentionReachesTheBackupsOfAnAdoptedVm() throws IOException {
-startProtected("web");
+    startProtected("web");
     vms.write("web");
     vms.ok("vm snapshot web@named");
     vms.write("web");

@@ -97,7 +97,9 @@ class MailIT {
   @Test
   void aSelfSignedRelayDeliversOnceToTheAddressesThatItAccepts() throws IOException {
     try (SmtpServer server = new SmtpServer(folder, "relay")) {
-      ok("hook set mail --on report --mail ops@example.org --mail left@example.org --mail-server " + server.url);
+      ok(
+          "hook set mail --on report --mail ops@example.org --mail left@example.org --mail-server "
+              + server.url);
 
       now = now.plus(Duration.ofMinutes(1));
       Cli.Result upkeep = run("upkeep");

@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
-import java.nio.file.Files;
-import io.varve.ops.io.Folders;
-import java.io.IOException;
-import io.varve.testkit.LibvirtDaemon;
-import java.util.List;
-import java.nio.file.Path;
-
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.AfterAll;
 import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.ops.io.Folders;
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 /// What the commands do about retention and omissions if nobody reads their notes.
 @Tag("libvirt")
@@ -56,7 +53,6 @@ class SafeDefaultsIT {
     vms.write(vm);
     bed.protectAll();
   }
-
 
   private void nights(int count) throws IOException {
     for (int i = 0; i < count; i++) {
@@ -166,16 +162,30 @@ class SafeDefaultsIT {
     startProtected("web");
     Path log = bed.host.folder.resolve("hooks.log");
     for (String event : List.of("before-snapshot", "after-snapshot")) {
-      bed.host.cli.ok("hook", "set", event, "--on", event, "--command",
+      bed.host.cli.ok(
+          "hook",
+          "set",
+          event,
+          "--on",
+          event,
+          "--command",
           "echo $VARVE_HOOK_EVENT $VARVE_HOOK_SNAPSHOT $VARVE_HOOK_RESULT >> " + log);
     }
     Path pending = bed.host.home.resolve("hooks/pending");
     Path copy = bed.host.folder.resolve("pending");
-    bed.host.cli.ok("hook", "set", "copy", "--on", "before-snapshot", "--command", "cp -r %s %s".formatted(pending, copy));
+    bed.host.cli.ok(
+        "hook",
+        "set",
+        "copy",
+        "--on",
+        "before-snapshot",
+        "--command",
+        "cp -r %s %s".formatted(pending, copy));
 
     vms.ok("vm snapshot web@one");
     vms.ok("upkeep");
-    assertThat(Files.readAllLines(log)).containsExactly("before-snapshot one", "after-snapshot one taken");
+    assertThat(Files.readAllLines(log))
+        .containsExactly("before-snapshot one", "after-snapshot one taken");
 
     // The home is as a kill between the hooks leaves it.
     Folders.delete(pending);

@@ -26,8 +26,7 @@ final class SmtpServer implements AutoCloseable {
     folder = Files.createTempDirectory(parent, "smtp");
     process =
         new ProcessBuilder(
-                Checkout.root().resolve("dev/test-smtp").toString(),
-                folder.toString(), mode)
+                Checkout.root().resolve("dev/test-smtp").toString(), folder.toString(), mode)
             .redirectError(ProcessBuilder.Redirect.INHERIT)
             .start();
     url =

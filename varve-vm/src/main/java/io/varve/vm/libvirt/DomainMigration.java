@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.image.words.ShellWord;
-
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.vm.GuestMigration;
@@ -13,6 +11,7 @@ import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtMigration;
 import io.varve.image.op.Progress;
+import io.varve.image.words.ShellWord;
 import java.net.URLEncoder;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -101,7 +100,9 @@ final class DomainMigration implements GuestMigration {
       throw new VmException(
           "domain '%s' uses the host's page cache for %s, so a migration could corrupt its data"
               .formatted(domain.name(), String.join(", ", cached)),
-          "Set cache='none' in the <driver> of each disk, and then shut the guest down and start it again: virsh edit " + ShellWord.of(domain.name()));
+          "Set cache='none' in the <driver> of each disk, and then shut the guest down and start it"
+              + " again: virsh edit "
+              + ShellWord.of(domain.name()));
     }
   }
 

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.image.words.ShellWord;
-
 import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.image.words.ShellWord;
 import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

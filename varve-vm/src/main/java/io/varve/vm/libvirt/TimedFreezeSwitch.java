@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.image.words.ShellWord;
-
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.NewLayer;
@@ -10,6 +8,7 @@ import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.image.words.ShellWord;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +50,7 @@ record TimedFreezeSwitch(Domain domain, DomainFreeze freeze, Duration timeout) {
   }
 
   private String thawByHand() {
-    return "If its file systems are still frozen, run: virsh domfsthaw " + ShellWord.of(domain.name());
+    return "If its file systems are still frozen, run: virsh domfsthaw "
+        + ShellWord.of(domain.name());
   }
 }

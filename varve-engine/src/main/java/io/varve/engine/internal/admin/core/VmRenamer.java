@@ -100,6 +100,10 @@ public record VmRenamer(
           });
       kept.forEach(context.config().progress()::warning);
     } catch (IOException | VarveException e) {
+      if (catalog.id(newName).equals(Optional.of(id)) && catalog.id(vm).isEmpty()) {
+        // Another request has seen the domain's new name, and has completed the rename.
+        return;
+      }
       if (withDomain && defined) {
         context
             .config()

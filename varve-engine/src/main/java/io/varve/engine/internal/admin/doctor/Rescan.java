@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin.doctor;
 
-import io.varve.engine.file.RepositoryFolder;
-
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
@@ -16,6 +14,7 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.file.RepositoryFolder;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.disk.core.RenameDisk;
@@ -139,10 +138,13 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
     return new InvalidRequestException(
         ProblemCode.INVALID_REQUEST,
         folder + " contains no " + PoolFile.FILE_NAME + ", so it is not a pool on virtual storage",
-        RepositoryFolder.isAt(folder) ? RepositoryFolder.advice(folder) : holdsImages(folder) ? "Create an external pool for the images there, and rescan it by name: "
-                + create
-                + " --kind external."
-            : "Create a pool there: " + create + ".");
+        RepositoryFolder.isAt(folder)
+            ? RepositoryFolder.advice(folder)
+            : holdsImages(folder)
+                ? "Create an external pool for the images there, and rescan it by name: "
+                    + create
+                    + " --kind external."
+                : "Create a pool there: " + create + ".");
   }
 
   private static boolean holdsImages(Path folder) throws IOException {

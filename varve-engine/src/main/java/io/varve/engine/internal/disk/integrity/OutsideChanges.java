@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.disk.integrity;
 
-import io.varve.engine.internal.store.lifecycle.ReplicaRow;
-
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.store.journal.FileStamps;
+import io.varve.engine.internal.store.lifecycle.ReplicaRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Waits;
@@ -138,7 +137,9 @@ public final class OutsideChanges {
       throws IOException {
     ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
     // Nothing but replication may change a replica.
-    if (row == null || found.isClean() || context.read(tx -> ReplicaRow.ROWS.in(tx, layer.pool()).get(layer.disk())).isPresent()) {
+    if (row == null
+        || found.isClean()
+        || context.read(tx -> ReplicaRow.ROWS.in(tx, layer.pool()).get(layer.disk())).isPresent()) {
       return false;
     }
     try {

@@ -13,14 +13,13 @@ final class ScrubScheduleRow {
       RowType.of(
           "scrub-schedule",
           _ -> KEY,
-          (row, out) ->
-              out.number(row.every().toMillis()).number(row.bytesPerSecond()).flag(true),
+          (row, out) -> out.number(row.every().toMillis()).number(row.bytesPerSecond()).flag(true),
           in -> {
-  ScrubSchedule row = new ScrubSchedule(Duration.ofMillis(in.number()), in.number());
-  // Up to 0.4.0, this flag turned the repair on.
-  in.flag();
-  return row;
-});
+            ScrubSchedule row = new ScrubSchedule(Duration.ofMillis(in.number()), in.number());
+            // Up to 0.4.0, this flag turned the repair on.
+            in.flag();
+            return row;
+          });
 
   private ScrubScheduleRow() {}
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication;
 
-import java.time.Instant;
-import io.varve.engine.internal.store.lifecycle.RemarkRow;
-
 import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
@@ -18,6 +15,7 @@ import io.varve.engine.internal.protection.replication.source.SourceSnapshots;
 import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.internal.store.lifecycle.GenerationRow;
 import io.varve.engine.internal.store.lifecycle.PredecessorRow;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.TransferPin;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -40,6 +38,7 @@ import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.Replicas;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -221,14 +220,25 @@ record GroupBackup(
     }
     List<BackupTarget.Disk> disks = List.copyOf(bySnapshot.values());
     Instant expires =
-        dependencies.context()
-            .read(tx -> RemarkRow.ROWS.in(tx, group.disks().getFirst().disk().pool()).get(disks.getFirst().snapshot().id()))
+        dependencies
+            .context()
+            .read(tx ->
+                RemarkRow.ROWS
+                    .in(tx, group.disks().getFirst().disk().pool())
+                    .get(disks.getFirst().snapshot().id()))
             .map(RemarkRow::expiry)
             .orElse(null);
     VmView vm = group.vm();
     if (vm == null) {
       return new BackupTarget.Source(
-          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader, takeOver, null, expires);
+          disks.getFirst().name(),
+          disks.getFirst().id(),
+          null,
+          disks,
+          reader,
+          takeOver,
+          null,
+          expires);
     }
     return new BackupTarget.Source(
         vm.name(),
@@ -237,7 +247,8 @@ record GroupBackup(
         disks,
         reader,
         takeOver,
-        settings.of(vm, to), expires);
+        settings.of(vm, to),
+        expires);
   }
 
   /// The state of the VM snapshot that the selected snapshots form.

@@ -2,9 +2,6 @@
 package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.history.RetentionDecision;
-
-
-import io.varve.engine.history.Chronology;
 import io.varve.engine.internal.store.lifecycle.ClockJumps;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -133,7 +130,8 @@ final class Retention {
   static Set<UUID> expendable(
       List<RetentionCandidate> all, List<Keep> rules, Instant now, ZoneId zone) {
     List<RetentionDecision.State> states = all.stream().map(Retention::state).toList();
-    Set<UUID> expendable = all.stream().map(RetentionCandidate::id).collect(Collectors.toCollection(HashSet::new));
+    Set<UUID> expendable =
+        all.stream().map(RetentionCandidate::id).collect(Collectors.toCollection(HashSet::new));
     for (Keep rule : rules) {
       expendable.removeIf(new RetentionDecision(rule, zone, now, false).kept(states)::containsKey);
     }
@@ -145,7 +143,9 @@ final class Retention {
     RetentionDecision.Origin origin =
         Schedule.isSnapshotName(snapshot.name())
             ? RetentionDecision.Origin.SCHEDULE
-            : ManualBackups.isFromUpkeep(snapshot.name()) ? RetentionDecision.Origin.UPKEEP : RetentionDecision.Origin.MANUAL;
+            : ManualBackups.isFromUpkeep(snapshot.name())
+                ? RetentionDecision.Origin.UPKEEP
+                : RetentionDecision.Origin.MANUAL;
     return RetentionDecision.State.ofSnapshot(snapshot.id(), origin, snapshot.taken());
   }
 

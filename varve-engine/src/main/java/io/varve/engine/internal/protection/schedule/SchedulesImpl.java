@@ -35,7 +35,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -286,8 +285,14 @@ public final class SchedulesImpl implements VmSchedules {
         }
       }
     }
-    return new Expiry(stored.size(), kept.values().stream().sorted().toList(),
-        kept.entrySet().stream().filter(each -> Schedule.isSnapshotName(each.getKey())).map(Map.Entry::getValue).sorted().toList());
+    return new Expiry(
+        stored.size(),
+        kept.values().stream().sorted().toList(),
+        kept.entrySet().stream()
+            .filter(each -> Schedule.isSnapshotName(each.getKey()))
+            .map(Map.Entry::getValue)
+            .sorted()
+            .toList());
   }
 
   @Override

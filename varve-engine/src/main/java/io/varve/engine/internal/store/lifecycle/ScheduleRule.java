@@ -65,7 +65,9 @@ public final class ScheduleRule {
 
   private static boolean hasDestKeep(String rule, Keep destKeep) {
     // 0.4.0 stored months as `m`.
-    return words(rule).map(word -> word.replaceAll("(\\d)m\\b", "$1mo")).anyMatch(("dest-keep=" + destKeep)::equals);
+    return words(rule)
+        .map(word -> word.replaceAll("(\\d)m\\b", "$1mo"))
+        .anyMatch(("dest-keep=" + destKeep)::equals);
   }
 
   private static Stream<String> words(String rule) {

@@ -185,7 +185,14 @@ final class GroupRevert {
         }
       }
       for (Planned each : plans) {
-        attempt(revert, each, "pause", () -> { journal.setAutostart(each.member(), false); pause(each); });
+        attempt(
+            revert,
+            each,
+            "pause",
+            () -> {
+              journal.setAutostart(each.member(), false);
+              pause(each);
+            });
       }
       for (Planned each : plans) {
         attempt(revert, each, "revert", () -> revertMember(each));
@@ -224,7 +231,8 @@ final class GroupRevert {
         autostart = guest.vm().autostart() != null;
       }
     }
-    boolean running = false; if (machine.runs()) {
+    boolean running = false;
+    if (machine.runs()) {
       try (VmSession guest = vms.connector().hypervisor(vm)) {
         // A group snapshot would resume the guest that it has paused.
         pause.add(machine, guest.vm());
@@ -270,7 +278,9 @@ final class GroupRevert {
             ids,
             layers,
             (machine.runs() && machine.defined()) || (earlier != null && earlier.active()),
-            running || (earlier != null && earlier.running()), autostart || (earlier != null && earlier.autostart()), false));
+            running || (earlier != null && earlier.running()),
+            autostart || (earlier != null && earlier.autostart()),
+            false));
   }
 
   private String target(String vm) {

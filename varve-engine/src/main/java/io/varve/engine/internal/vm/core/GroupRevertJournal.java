@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.core;
 
-import io.varve.engine.vm.VmFactory;
-
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -21,6 +19,7 @@ import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
@@ -71,7 +70,9 @@ public record GroupRevertJournal(
       List<UUID> disks,
       List<UUID> layers,
       boolean active,
-      boolean running, boolean autostart, boolean reverted) {
+      boolean running,
+      boolean autostart,
+      boolean reverted) {
     /// The snapshot that has the replaced state, or null.
     @Nullable String keptAs() {
       return keep == null ? undo : keep;
@@ -91,7 +92,10 @@ public record GroupRevertJournal(
           trusted,
           disks,
           layers,
-          active, running, autostart, true);
+          active,
+          running,
+          autostart,
+          true);
     }
   }
 
@@ -237,7 +241,7 @@ public record GroupRevertJournal(
     revert.members.forEach(this::disks);
     for (Member member : revert.members) {
       context.step(NAME, "start");
- setAutostart(member, true);
+      setAutostart(member, true);
       if (resume(member, revert) == VmState.OFF && member.active) {
         try {
           VmConnector.factory(connector.catalog().require(member.vm).guestAddress()).start();
@@ -256,7 +260,8 @@ public record GroupRevertJournal(
   void setAutostart(Member member, boolean on) throws IOException {
     try {
       if (member.autostart) {
-        VmFactory factory = VmConnector.factory(connector.catalog().require(member.vm).guestAddress());
+        VmFactory factory =
+            VmConnector.factory(connector.catalog().require(member.vm).guestAddress());
         if (on) {
           factory.enableAutostart();
         } else {
@@ -312,7 +317,7 @@ public record GroupRevertJournal(
       try (PoolLocks.Held _ = context.locks().exclusive(found.poolDir, found.family)) {
         Pending revert = find(found.family).orElse(null);
         if (revert != null && revert.member(vm).isPresent()) {
- setAutostart(revert.member(vm).orElseThrow(), true);
+          setAutostart(revert.member(vm).orElseThrow(), true);
           store(revert.with(revert.members.stream().filter(each -> !each.vm.equals(vm)).toList()));
           context
               .config()

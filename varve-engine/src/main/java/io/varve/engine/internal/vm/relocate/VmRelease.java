@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.relocate;
 
-import io.varve.engine.internal.access.drift.LayerHeaders;
-import io.varve.engine.model.SnapshotKind;
-
-import io.varve.engine.internal.store.tree.Policy;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
@@ -14,6 +10,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.file.MountPoints;
+import io.varve.engine.internal.access.drift.LayerHeaders;
 import io.varve.engine.internal.access.guard.NextStartGuard;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.VmConnector;
@@ -31,10 +28,12 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
+import io.varve.engine.internal.store.tree.Policy;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.Relocation;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.view.ReleaseSpec;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ServedDisk;
@@ -169,9 +168,12 @@ final class VmRelease {
       if (!storage.snapshots().isEmpty()
           && Policy.snapshotKind(context, each.getValue().poolDir()) == SnapshotKind.STORAGE
           && LayerHeaders.hasSnapshots(each.getKey().file())) {
-        throw new RefusedException(ProblemCode.HAS_COMPUTE_SNAPSHOTS,
-            "%s of VM '%s' has internal snapshots of libvirt, which its new file would lack".formatted(each.getKey().device(), vm),
-            "Delete them with virsh snapshot-delete, or keep them in the pool: varve vm take-in " + vm);
+        throw new RefusedException(
+            ProblemCode.HAS_COMPUTE_SNAPSHOTS,
+            "%s of VM '%s' has internal snapshots of libvirt, which its new file would lack"
+                .formatted(each.getKey().device(), vm),
+            "Delete them with virsh snapshot-delete, or keep them in the pool: varve vm take-in "
+                + vm);
       }
     }
   }
