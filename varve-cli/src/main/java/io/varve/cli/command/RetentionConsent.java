@@ -2,7 +2,6 @@
 package io.varve.cli.command;
 
 import io.varve.api.ApiException;
-import io.varve.ops.retention.RetentionChange;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.function.Function;
@@ -18,7 +17,7 @@ final class RetentionConsent {
     try {
       return Optional.of(request.apply(!session.asks()));
     } catch (ApiException e) {
-      if (!e.problem().code().equals(RetentionChange.NOT_CONFIRMED)) {
+      if (!e.problem().code().equals("not-confirmed")) {
         throw e;
       }
       return session.confirmed(e.problem().detail() + ".")

@@ -25,8 +25,6 @@ public record RetentionChange(
   private static final Duration HORIZON = Duration.ofDays(7);
   private static final int MAX_STEPS = 200;
 
-  public static final String NOT_CONFIRMED = "not-confirmed";
-
   private boolean isShorter() {
     return !after.isNone() && (before.isNone() || !after.covers(before));
   }
@@ -72,7 +70,7 @@ public record RetentionChange(
       throw new ApiException(
           Problem.of(
               409,
-              NOT_CONFIRMED,
+              "not-confirmed",
               "%s: retention %s %s".formatted(subject, after, describe(noun)),
               "To accept that, set `confirmed`."));
     }

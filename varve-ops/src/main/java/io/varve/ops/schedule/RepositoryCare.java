@@ -105,7 +105,7 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
                   ByteSize.human(bytes),
                   billed
                       ? "deleted, which the bucket keeps as old versions until a lifecycle rule"
-                            + " expires them"
+                          + " expires them"
                       : "freed"));
     }
   }

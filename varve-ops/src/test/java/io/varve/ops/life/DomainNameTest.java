@@ -10,6 +10,7 @@ import io.varve.api.hook.HookOperations;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.StepHook;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
@@ -21,6 +22,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -108,6 +111,24 @@ class DomainNameTest {
 
     assertThat(web.domain.read()).isEqualTo(web.state);
     assertThat(next.domain.read()).isEqualTo(before);
+  }
+
+  @Test
+  void aRenameSucceedsIfAnotherRequestCompletesIt() {
+    host.steps =
+        (operation, step) -> {
+          if (operation.equals("vm-record") && step.equals("disks")) {
+            host.steps = StepHook.NONE;
+            try (ExecutorService other = Executors.newSingleThreadExecutor()) {
+              other.execute(this::vms);
+            }
+          }
+        };
+
+    call(VmOperations.RENAME, Map.of("vm", "web", "name", "docs"));
+
+    assertThat(vms()).containsExactly("docs");
+    assertThat(disks()).containsExactly("docs", "docs-data");
   }
 
   @Test
