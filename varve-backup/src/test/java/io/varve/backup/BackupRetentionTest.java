@@ -11,6 +11,7 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
+import io.varve.engine.history.RetentionDecision;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Keep;
 import io.varve.engine.replica.BackupTarget;
@@ -277,7 +278,28 @@ class BackupRetentionTest {
     history.add(new ReplicaSnapshot(id, id, "copy-1-auto", null, now, 512, "", false, List.of()));
     backUp("copy-1-auto");
     backUp("copy-2-auto");
-    assertThat(list().of(VM)).extracting(Backup::isManual).containsExactly(true, false);
+    assertThat(list().of(VM))
+        .extracting(Backup::origin)
+        .containsExactly(RetentionDecision.Origin.MANUAL, RetentionDecision.Origin.UPKEEP);
+  }
+
+  @Test
+  void aJumpOfTheClockDoesNotEndANamedBackup() throws IOException {
+    UUID id = UUID.randomUUID();
+    history.add(new ReplicaSnapshot(id, id, "mine", null, now, 512, "", false, List.of()));
+    expires = now.plus(Duration.ofDays(30));
+    backUp("mine", "1");
+    expires = null;
+
+    now = now.plus(Duration.ofDays(60));
+    backUp("after");
+    assertThat(stored()).contains("mine");
+
+    for (int day = 0; day < 4; day++) {
+      now = now.plus(Duration.ofDays(1));
+      backUp("day" + day);
+    }
+    assertThat(stored()).containsExactly("day3");
   }
 
   @Test
@@ -307,8 +329,8 @@ class BackupRetentionTest {
         Stream.of("auto-2027-01-15-0900", "manual", "later")
             .map(name -> backUp(name).backup())
             .toList();
-    assertThat(all.getFirst().date(all)).isEqualTo(history.getFirst().created());
-    assertThat(all.get(1).date(all)).isEqualTo(all.get(1).time());
+    assertThat(all.getFirst().date()).isEqualTo(history.getFirst().created());
+    assertThat(all.get(1).date()).isEqualTo(all.get(1).time());
   }
 
   @Test
