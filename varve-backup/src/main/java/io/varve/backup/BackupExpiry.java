@@ -61,6 +61,9 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
       trusted = before.getLast().time();
       if (!periods.isNone()) {
         waiting.putAll(apply(periods, before, Map.of(), now));
+      }
+      if (!periods.isNone()
+          || before.stream().anyMatch(each -> each.manifest().expires() != null)) {
         // The first backup after the gap records when the wait began.
         waiting.put(part.getLast().id(), Set.of());
       }

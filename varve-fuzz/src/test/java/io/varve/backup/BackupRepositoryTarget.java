@@ -89,7 +89,7 @@ public final class BackupRepositoryTarget implements FuzzTarget {
     List<Manifest.Disk> disks =
         List.of(new Manifest.Disk("disk", "vda.raw", id, 1, CHUNK, snapshot, List.of(id), true));
     String manifest =
-        new Manifest("vm", id, 1, Keep.parse("7d,4w"), false, false, disks, state, "{}")
+        new Manifest("vm", id, 1, Keep.parse("7d,4w"), false, false, disks, state, "{}", null)
             .encode()
             .toString();
     String file =
