@@ -34,8 +34,8 @@ export function retention(keep: string): string {
 /** The retention of a VM's own states. With direct backups, those are its backups. */
 export const ownRetention = (
   { keep, destKeep }: { keep?: string | null; destKeep?: string | null },
-  direct: boolean,
-) => keep && `keeps ${retention((direct && destKeep) || keep)}`;
+  direct = false,
+) => (keep ? `keeps ${retention((direct && destKeep) || keep)}` : null);
 
 /** What follows "every": `1w` becomes "week". `m` stays, because it is a minute in some settings. */
 export function interval(every: string): string {

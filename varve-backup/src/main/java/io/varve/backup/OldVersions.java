@@ -2,8 +2,6 @@
 package io.varve.backup;
 
 import io.varve.backup.restic.Json;
-/// Whether a repository's bucket keeps the objects that a prune deletes, as Backblaze B2 does by
-/// default. The provider bills them until a lifecycle rule expires them.
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.store.S3Store;
 import io.varve.engine.file.RecordFolder;
@@ -11,6 +9,8 @@ import java.io.IOException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
+/// Whether a repository's bucket keeps the objects that a prune deletes, as Backblaze B2 does by
+/// default. The provider bills them until a lifecycle rule expires them.
 public record OldVersions(Repositories home, Repositories.Entry entry) {
   private static final String RECORD = "old-versions";
 

@@ -19,15 +19,4 @@ public record CreateBackups(
         @Nullable String rate,
     @Doc("Continue the VM's backups even if it was restored on another host.") boolean takeOver,
     @Doc("If false, a retention that deletes existing history is refused as `not-confirmed`.")
-        @Nullable Boolean confirmed) {
-  public CreateBackups(
-      String repository,
-      String what,
-      boolean follow,
-      boolean noSnapshot,
-      @Nullable String keep,
-      @Nullable String rate,
-      boolean takeOver) {
-    this(repository, what, follow, noSnapshot, keep, rate, takeOver, null);
-  }
-}
+        @Nullable Boolean confirmed) {}

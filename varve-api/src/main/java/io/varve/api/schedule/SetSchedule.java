@@ -21,15 +21,4 @@ public record SetSchedule(
         @Nullable Boolean quiesce,
     @Doc("The local time of daily or rarer snapshots, such as `02:00`.") @Nullable String at,
     @Doc("If false, a retention that deletes existing history is refused as `not-confirmed`.")
-        @Nullable Boolean confirmed) {
-  public SetSchedule(
-      String what,
-      @Nullable String keep,
-      @Nullable String every,
-      @Nullable String stopAt,
-      @Nullable String freezeTimeout,
-      @Nullable Boolean quiesce,
-      @Nullable String at) {
-    this(what, keep, every, stopAt, freezeTimeout, quiesce, at, null);
-  }
-}
+        @Nullable Boolean confirmed) {}

@@ -87,7 +87,7 @@ class KeepTest {
     Keep rule = Keep.parse("1,9h,4d,2w,2m,1y");
     assertThat(rule.count()).isEqualTo(19);
     assertThat(rule.reducedTo(19)).isEqualTo(rule);
-    assertThat(rule.reducedTo(13)).hasToString("1,3h,4d,2w,2m,1y");
+    assertThat(rule.reducedTo(13)).hasToString("1,3h,4d,2w,2mo,1y");
   }
 
   /// The snapshots at 18:00 are scheduled.

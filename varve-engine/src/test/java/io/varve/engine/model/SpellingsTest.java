@@ -44,8 +44,8 @@ class SpellingsTest {
     "last=10,10",
     "10 last,10",
     "keep-last=10,10",
-    "12m,12m",
-    "12mo,12m",
+    "12m,12mo",
+    "12mo,12mo",
     "3 and 7d,'3,7d'",
     "2y,2y",
     "none,none"

@@ -93,7 +93,7 @@ class TimeParsersModelTest {
             List.of("h", " hours"),
             List.of("d", " daily"),
             List.of("w", " weeks"),
-            List.of("m", "mo", " months"),
+            List.of("mo", "m", " months"),
             List.of("y", " yearly"));
     for (int round = 0; round < 300; round++) {
       int[] n = random.ints(units.size(), -30, 50).map(each -> Math.max(0, each)).toArray();

@@ -97,12 +97,15 @@ class QemuNbdTest {
   }
 
   @Test
-  void refusesWritesWhenItIsToBeReadOnly() throws Exception {
+  void offersAnImageReadOnly() throws Exception {
     CompletableFuture<Run> server = serve("-k", "s", "-r", "-f", "qcow2", "disk.qcow2");
     assertThat(img("info", address("")).text()).contains("virtual size: 8 MiB");
     assertThat(server.get(30, TimeUnit.SECONDS).exit()).isZero();
+  }
 
-    server = serve("-k", "s", "-r", "-f", "qcow2", "disk.qcow2");
+  @Test
+  void refusesWritesWhenItIsToBeReadOnly() throws Exception {
+    CompletableFuture<Run> server = serve("-k", "s", "-r", "-f", "qcow2", "disk.qcow2");
     Run written = io("-f", "raw", "-c", "write 0 512", address(""));
     assertThat(written.exit()).isEqualTo(1);
     assertThat(written.text()).endsWith("Could not open image: Permission denied\n");

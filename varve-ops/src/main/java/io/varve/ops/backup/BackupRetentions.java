@@ -5,7 +5,6 @@ import io.varve.backup.Backup;
 import io.varve.backup.BackupExpiry;
 import io.varve.backup.BackupList;
 import io.varve.backup.Inventory;
-/// Explains the retention of a repository's backups, and checks a change of it.
 import io.varve.backup.Manifest;
 import io.varve.backup.Repository;
 import io.varve.engine.DiskAddress;
@@ -32,6 +31,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 
+/// Explains the retention of a repository's backups, and checks a change of it.
 final class BackupRetentions {
   private BackupRetentions() {}
 

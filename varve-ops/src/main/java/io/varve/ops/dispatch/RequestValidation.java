@@ -5,6 +5,7 @@ import io.varve.api.AdminOnly;
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.Secret;
+import io.varve.api.snapshot.FindSnapshots;
 import io.varve.engine.text.Names;
 import io.varve.ops.Glob;
 import io.varve.ops.json.AmbiguousUnits;
@@ -70,7 +71,9 @@ final class RequestValidation {
     if (text.codePoints().anyMatch(c -> c == 0 || Character.getType(c) == Character.SURROGATE)) {
       throw invalid(field, "contains NUL or invalid Unicode", "Remove that character.");
     }
-    AmbiguousUnits.check(field.getName(), text);
+    if (field.getDeclaringRecord() != FindSnapshots.class) {
+      AmbiguousUnits.check(field.getName(), text);
+    }
     // Every address has a colon. Other invalid names are simply not found.
     if (field.getName().equals("vm")
         && text.contains(":")

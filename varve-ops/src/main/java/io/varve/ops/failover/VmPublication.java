@@ -8,11 +8,11 @@ import io.varve.engine.shared.Takeovers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;
-/// Gives a new VM its record in the cluster at once. Its server would only do so within seconds,
 // and
-/// no other host could reach the VM if this one stopped meanwhile.
 import java.util.UUID;
 
+/// Gives a new VM its record in the cluster at once. Its server would only do so within seconds, no
+/// other host could reach the VM if this one stopped meanwhile.
 public final class VmPublication {
   private VmPublication() {}
 

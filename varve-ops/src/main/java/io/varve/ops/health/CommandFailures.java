@@ -5,13 +5,13 @@ import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
-/// Makes the status fail for the VMs that a command has failed to protect or to back up. The next
-/// run of that command, or the next upkeep, replaces its result.
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 
+/// Makes the status fail for the VMs that a command has failed to protect or to back up. The next
+/// run of that command, or the next upkeep, replaces its result.
 public final class CommandFailures {
   public static final FailureCause PROTECT = FailureCause.of(FailureCause.Step.OTHER, "vm-protect");
   public static final FailureCause BACKUP = FailureCause.of(FailureCause.Step.OTHER, "backup-now");

@@ -26,7 +26,7 @@ public final class AmbiguousUnits {
   /// requests.
   public static Optional<String> ofField(String name, String text) {
     return switch (name) {
-      case "timeout", "freezeTimeout" -> ofDuration(text);
+      case "olderThan", "timeout", "freezeTimeout" -> ofDuration(text);
       case "every", "testBoot" -> ofDuration(text.toLowerCase(Locale.ROOT));
       case "away" -> ofDuration(text.substring(text.lastIndexOf('=') + 1));
       case "keep", "destKeep" -> ofMinutes(text.toLowerCase(Locale.ROOT));

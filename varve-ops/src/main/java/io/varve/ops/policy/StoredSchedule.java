@@ -39,7 +39,8 @@ public record StoredSchedule(
   /// The request that gives it to a subject.
   public SetSchedule request(ScheduleSubject subject) {
     String timeout = freezeTimeoutSeconds == null ? null : freezeTimeoutSeconds + "s";
-    return new SetSchedule(subject.argument(), keep, every, stopAt + "%", timeout, quiesce, at);
+    return new SetSchedule(
+        subject.argument(), keep, every, stopAt + "%", timeout, quiesce, at, null);
   }
 
   /// True if both have the same settings, whatever they apply to.

@@ -19,13 +19,14 @@ final class AuthorizedKeys {
   /// The first lets this host send. The second is for restores, with a key that is kept elsewhere.
   /// They use the spellings that the manual shows for ssh keys.
   ///
-  /// Their `--sender` keeps the hosts that share a pool from reading each other's replicas.
-  static List<String> lines(OperationContext context, Destination to) throws IOException {
-    String sender = RepositoryAccess.environment(context).host().replaceAll("[^A-Za-z0-9.-]", "-");
-    String line =
-        "restrict,command=\"varve %s %s --sender "
-            + (Names.isValid(sender) ? sender : "HOST")
-            + "\" %s";
+  /// @param unused no key of this host works there yet. Then they name a `--sender`, so that hosts
+  ///   cannot read each other's replicas. Otherwise the first transfer may lack that name, and a
+  ///   key with it could not read that replica
+  static List<String> lines(OperationContext context, Destination to, boolean unused)
+      throws IOException {
+    String host = RepositoryAccess.environment(context).host().replaceAll("[^A-Za-z0-9.-]", "-");
+    String sender = unused ? " --sender " + (Names.isValid(host) ? host : "HOST") : "";
+    String line = "restrict,command=\"varve %s %s" + sender + "\" %s";
     return List.of(
         line.formatted("disk receive", to.name(), publicKey(context)),
         line.formatted("copy serve", to.name(), "PUBLIC-KEY-FOR-RESTORES"));

@@ -498,7 +498,8 @@ final class ProtectionPlanner {
             null,
             null,
             policy.get(Setting.QUIESCE),
-            policy.get(Setting.AT).toString());
+            policy.get(Setting.AT).toString(),
+            null);
     Schedule after =
         ScheduleHandlers.merged(set, ScheduleSubject.vm(plan.vm()), before).withHistory(history);
     Long fitting = division.shortenedTo();

@@ -213,7 +213,8 @@ final class RetentionEffects {
             text,
             () -> {
               ScheduleHandlers.set(
-                  new SetSchedule(what, both.toString(), null, null, null, null, null), context);
+                  new SetSchedule(what, both.toString(), null, null, null, null, null, null),
+                  context);
               return text;
             });
       } else {

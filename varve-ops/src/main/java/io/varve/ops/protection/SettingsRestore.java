@@ -323,7 +323,7 @@ public final class SettingsRestore {
       SetSchedule limits = own.request(schedule.subject());
       String timeout = schedule.quiesce() ? limits.freezeTimeout() : null;
       ScheduleHandlers.set(
-          new SetSchedule(limits.what(), null, null, limits.stopAt(), timeout, null, null),
+          new SetSchedule(limits.what(), null, null, limits.stopAt(), timeout, null, null, null),
           context);
     }
     return describe(resolver.of(vm, true).effective(List.of()), old);

@@ -2,7 +2,6 @@
 package io.varve.ops.retention;
 
 import io.varve.backup.Backup;
-/// What a retention would do to the backups of one VM or disk.
 import io.varve.backup.BackupExpiry;
 import io.varve.backup.Repository;
 import io.varve.engine.model.KeepReason;
@@ -14,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
+/// What a retention would do to the backups of one VM or disk.
 public final class BackupForecast {
   /// No later backup ends these reasons.
   private static final Set<KeepReason> PERMANENT = Set.of(KeepReason.NAMED, KeepReason.HELD);

@@ -4,7 +4,6 @@ package io.varve.ops.schedule;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
-/// Checks what a schedule would delete of the snapshots that exist.
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
@@ -17,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
+/// Checks what a schedule would delete of the snapshots that exist.
 final class ScheduleChange {
   private ScheduleChange() {}
 

@@ -122,7 +122,7 @@ final class BackupBed implements AutoCloseable {
     CreatedBackups result =
         ops.call(
             BackupOperations.CREATE,
-            new CreateBackups(REPO, "main/" + disk, follow, false, keep, rate, false));
+            new CreateBackups(REPO, "main/" + disk, follow, false, keep, rate, false, null));
     assertThat(result.failed()).isEmpty();
     return result.backups().getFirst();
   }

@@ -158,7 +158,7 @@ class DirectoryBackupTest {
   void theBackupOfANamedSnapshotWarnsOfItsRetention() {
     bed.add(directory);
     CreateBackups request =
-        new CreateBackups(BackupBed.REPO, "shop", false, true, "30d", null, false);
+        new CreateBackups(BackupBed.REPO, "shop", false, true, "30d", null, false, null);
     assertThat(bed.ops.call(BackupOperations.CREATE, request).warnings())
         .anyMatch(warning -> warning.contains("also applies to shop@monday"));
   }
@@ -407,7 +407,7 @@ class DirectoryBackupTest {
       other.add(directory);
       other.createDisk("shop", MIB);
       CreateBackups request =
-          new CreateBackups(BackupBed.REPO, "shop", false, false, "1", null, false);
+          new CreateBackups(BackupBed.REPO, "shop", false, false, "1", null, false, null);
       assertThat(other.ops.call(BackupOperations.CREATE, request).warnings())
           .anyMatch(warning -> warning.contains("another VM or disk named 'shop'"));
       assertThat(other.list()).hasSize(2);

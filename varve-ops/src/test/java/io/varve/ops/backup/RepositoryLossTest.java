@@ -262,7 +262,8 @@ class RepositoryLossTest {
                   .ops
                   .call(
                       BackupOperations.CREATE,
-                      new CreateBackups(BackupBed.REPO, "shop", false, true, "1", null, false))
+                      new CreateBackups(
+                          BackupBed.REPO, "shop", false, true, "1", null, false, null))
                   .warnings())
           .contains("deleted the expired backup shop@monday")
           .doesNotContain("deleted the expired backup shop@tuesday")

@@ -133,7 +133,8 @@ class S3ProviderIT {
                 .client(OpsBed.ADMIN)
                 .call(
                     BackupOperations.CREATE,
-                    new CreateBackups(BackupBed.REPO, "shop", false, false, null, null, false),
+                    new CreateBackups(
+                        BackupBed.REPO, "shop", false, false, null, null, false, null),
                     Observer.NONE)
                 .warnings())
         .anyMatch(text -> text.contains("retrying for 15 more minutes"));

@@ -8,8 +8,11 @@ import io.varve.api.copy.ReplicaComparison;
 import io.varve.api.copy.ReplicaComparisons;
 import io.varve.api.copy.SendDisks;
 import io.varve.api.copy.VerifyReplicas;
+import io.varve.api.schedule.RunUpkeep;
+import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.scrub.Scrub;
 import io.varve.api.scrub.ScrubOperations;
+import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
@@ -23,6 +26,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -140,6 +144,19 @@ class ReplicaRepairTest {
     assertRepairedBy("main", "usb", false);
   }
 
+  @Test
+  void aScheduledScrubRepairsAnOverwrittenReplicaFromItsSource() throws IOException {
+    Path file = first("usb");
+    byte[] intact = Files.readAllBytes(file);
+    damage("usb", "QFI");
+    bed.call(ScrubOperations.SCHEDULE, new SetScrubSchedule("usb", "1s", "0", false));
+
+    bed.call(ScheduleOperations.UPKEEP, new RunUpkeep("usb", false));
+
+    assertThat(Internals.of(bed.varve()).integrity().scrub(ScrubSpec.of("usb")).damage()).isEmpty();
+    assertThat(Files.readAllBytes(file)).startsWith(Arrays.copyOf(intact, 4));
+  }
+
   /// After a short write, the later snapshot reads the rest of the block from the lost one.
   @ParameterizedTest
   @ValueSource(ints = {1 << 14, 1 << 16})
@@ -158,7 +175,7 @@ class ReplicaRepairTest {
     byte[] damaged = Files.readAllBytes(file);
 
     // Without a source, the current state cannot be rebuilt, and nothing is replaced.
-    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, null, false, false));
+    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, "usb", false, false));
     assertThat(file).hasBinaryContent(damaged);
 
     assertRepairedBy("usb", "main", false);

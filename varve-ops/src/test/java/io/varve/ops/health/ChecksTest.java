@@ -600,11 +600,11 @@ class ChecksTest {
     schedule("pool:p", "3d", 1, -1);
     assertThat(index().of("shop", DISKS).keep()).isEqualTo("3d");
     assertThat(index().coversAny("shop", DISKS)).isTrue();
-    Schedule own = rule("vm:shop", "7d").withHistory(new HistoryPolicy(Keep.parse("12m"), true));
+    Schedule own = rule("vm:shop", "7d").withHistory(new HistoryPolicy(Keep.parse("12mo"), true));
     schedules.add(new ScheduleView(own, 2, 0, null, null, 0, null));
     bootSchedules.add(new VerificationSchedule("p", "shop", "1d", null, 60, null, null, null));
     assertThat(index().of("shop", DISKS))
-        .isEqualTo(new Protection("7d", List.of(), "1d", "12m", List.of(), false));
+        .isEqualTo(new Protection("7d", List.of(), "1d", "12mo", List.of(), false));
     schedule("disk:p/b", "none", null, null);
     assertThat(index().of("shop", DISKS).keep()).isNull();
   }

@@ -54,7 +54,9 @@ class HooksTest {
   void open() throws IOException {
     bed = new OpsBed(folder, () -> now);
     bed.pool("main", "shop");
-    bed.call(ScheduleOperations.SET, new SetSchedule("main", "24h", null, "100", null, null, null));
+    bed.call(
+        ScheduleOperations.SET,
+        new SetSchedule("main", "24h", null, "100", null, null, null, null));
     log = Files.createFile(folder.resolve("home/log"));
   }
 

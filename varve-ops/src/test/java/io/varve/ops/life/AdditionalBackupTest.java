@@ -102,7 +102,8 @@ class AdditionalBackupTest {
   }
 
   private String backUp() {
-    CreateBackups request = new CreateBackups("safe", "vm:shop", false, false, null, null, false);
+    CreateBackups request =
+        new CreateBackups("safe", "vm:shop", false, false, null, null, false, null);
     return bed.call(BackupOperations.CREATE, request).backups().getFirst().backup().snapshot();
   }
 
@@ -220,7 +221,8 @@ class AdditionalBackupTest {
   void aManualTransferNeverExpiresAScheduledSnapshotOfTheReplica() throws IOException {
     String scheduled = protect(1, "7d", "usb");
     bed.call(
-        ScheduleOperations.SET, new SetSchedule("pool:usb", "7d", null, "100", null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("pool:usb", "7d", null, "100", null, null, null, null));
     for (int i = 0; i < 2; i++) {
       work();
       bed.call(

@@ -108,7 +108,7 @@ final class BackupLifeModelTest {
 
       former.host.call(
           BackupOperations.CREATE,
-          new CreateBackups(REPO, "vm:web", false, false, null, null, true));
+          new CreateBackups(REPO, "vm:web", false, false, null, null, true, null));
       assertThat(opened.upkeep(former.host).exitCode()).isZero();
       assertThatThrownBy(this::backUp).hasMessageContaining("was restored elsewhere");
     }
@@ -184,7 +184,7 @@ final class BackupLifeModelTest {
     CreatedBackups result =
         guest.host.call(
             BackupOperations.CREATE,
-            new CreateBackups(REPO, "vm:" + guest.name, true, false, "4,3h", null, false));
+            new CreateBackups(REPO, "vm:" + guest.name, true, false, "4,3h", null, false, null));
     assertThat(result.failed()).isEmpty();
     states.put(newest().id(), guest.state);
     drill(newest());

@@ -85,7 +85,7 @@ final class BootedVmTest {
       if (destination.equals(USB)) {
         host.call(
             BackupOperations.CREATE,
-            new CreateBackups("usb", what, false, true, null, null, false));
+            new CreateBackups("usb", what, false, true, null, null, false, null));
       } else {
         host.call(
             CopyOperations.SEND, new SendDisks(what, destination, false, true, null, false, false));

@@ -288,7 +288,7 @@ final class HostRestoreHazardsTest {
         newer.put(vm, standby.libvirt.find(vm).read());
         standby.call(
             BackupOperations.CREATE,
-            new CreateBackups("safe", "vm:" + vm, false, false, null, null, true));
+            new CreateBackups("safe", "vm:" + vm, false, false, null, null, true, null));
       }
     }
     LossBed.delete(bed.images);

@@ -266,7 +266,9 @@ class LongHistoryTest {
   }
 
   private void setRule(Host on, String subject, String keep) {
-    on.call(ScheduleOperations.SET, new SetSchedule(subject, keep, null, "100", null, null, null));
+    on.call(
+        ScheduleOperations.SET,
+        new SetSchedule(subject, keep, null, "100", null, null, null, null));
   }
 
   @Test
@@ -333,7 +335,8 @@ class LongHistoryTest {
     assertThat(OpsBed.refusal(() -> protect("3h", "long", "fast"))).isEqualTo("usage");
     assertThatThrownBy(() -> protect("24h,4w", "30d", "fast")).hasMessageContaining("30d at fast");
     host.call(
-        ScheduleOperations.SET, new SetSchedule("pool:fast", "3d", null, null, null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("pool:fast", "3d", null, null, null, null, null, null));
     assertThatThrownBy(() -> protect("24h", null, "fast")).hasMessageContaining("3d at fast");
     assertThat(local()).isEmpty();
 

@@ -140,7 +140,8 @@ class ManualBackupTest {
     protect("7d", "7d", REPOSITORY);
     for (int i = 0; i < 2; i++) {
       work(Duration.ofMinutes(5));
-      CreateBackups request = new CreateBackups("safe", "vm:shop", false, false, "7d", null, false);
+      CreateBackups request =
+          new CreateBackups("safe", "vm:shop", false, false, "7d", null, false, null);
       kept =
           List.of(
               bed.call(BackupOperations.CREATE, request).backups().getFirst().backup().snapshot());

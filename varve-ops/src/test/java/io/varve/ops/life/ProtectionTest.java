@@ -7,6 +7,8 @@ import io.varve.api.Observer;
 import io.varve.api.Role;
 import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.ListBackups;
+import io.varve.api.backup.StoredBackup;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.ForgetReplicas;
 import io.varve.api.metrics.MetricsOperations;
@@ -148,7 +150,8 @@ class ProtectionTest {
   @Test
   void oneRequestSchedulesSnapshotsAndReplicatesOnlyThatVm() {
     bed.call(
-        ScheduleOperations.SET, new SetSchedule("main/other", "3d", null, null, null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("main/other", "3d", null, null, null, null, null, null));
 
     assertThat(protect("7d", "usb").ok()).isTrue();
 
@@ -203,7 +206,8 @@ class ProtectionTest {
   @Test
   void aDisksOwnScheduleIsRefused() {
     bed.call(
-        ScheduleOperations.SET, new SetSchedule("main/b", "none", null, null, null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("main/b", "none", null, null, null, null, null, null));
 
     assertThat(OpsBed.refusal(() -> protect("7d"))).contains("vm-refused");
   }
@@ -266,15 +270,18 @@ class ProtectionTest {
   }
 
   @Test
-  void aNewRuleNamesTheBackupsThatKeepTheOldOne() {
+  void aLongerRetentionExtendsThatOfTheBackups() {
     String location = folder.resolve("repository").toString();
     bed.call(
         BackupOperations.ADD_REPOSITORY,
         AddRepository.of("safe", location).password("password").build());
     protect("7d", "repo::safe");
 
-    assertThat(protect("30d").notes())
-        .anyMatch(note -> note.contains("varve vm protect shop --dest-keep 30d"));
+    protect("30d");
+
+    assertThat(bed.call(BackupOperations.LIST, new ListBackups("safe", null, null)).backups())
+        .extracting(StoredBackup::keep)
+        .containsExactly("30d");
   }
 
   @Test
@@ -329,7 +336,8 @@ class ProtectionTest {
   @Test
   void aPoolsScheduleWithoutDisksIsNoProblem() {
     bed.call(
-        ScheduleOperations.SET, new SetSchedule("pool:spare", "3d", null, "100", null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("pool:spare", "3d", null, "100", null, null, null, null));
 
     assertThat(status().ok()).isTrue();
   }

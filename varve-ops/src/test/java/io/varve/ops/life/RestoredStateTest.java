@@ -111,7 +111,8 @@ final class RestoredStateTest {
   void retentionOnTheBackupHostKeepsWhatAFailbackNeeds() throws IOException {
     Guest db = Guest.create(site.kvm1, "main", "db", "db", List.of("db"));
     site.nas.call(
-        ScheduleOperations.SET, new SetSchedule("pool:vault", "1d", null, "100", null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("pool:vault", "1d", null, "100", null, null, null, null));
     db.send(false);
     Guest moved = site.restore(site.kvm2, "main", "db", null);
     runForDays(moved);

@@ -211,7 +211,7 @@ final class VmLife {
   }
 
   private static SetSchedule hourly(String what, String keep) {
-    return new SetSchedule(what, keep, null, "100", null, null, null);
+    return new SetSchedule(what, keep, null, "100", null, null, null, null);
   }
 
   /// Deletes a VM, and creates another one with the same names.

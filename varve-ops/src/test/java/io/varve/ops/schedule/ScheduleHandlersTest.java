@@ -55,7 +55,7 @@ class ScheduleHandlersTest {
   }
 
   private static SetSchedule hourly(String what) {
-    return new SetSchedule(what, "1h", null, "100", null, null, null);
+    return new SetSchedule(what, "1h", null, "100", null, null, null, null);
   }
 
   private UpkeepReport upkeepInAnHour(boolean dryRun) {

@@ -53,7 +53,8 @@ class OverviewCacheTest {
 
   private static void setSchedule(OpsBed process) {
     process.call(
-        ScheduleOperations.SET, new SetSchedule("main/shop", "3d", null, null, null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("main/shop", "3d", null, null, null, null, null, null));
   }
 
   @Test

@@ -163,7 +163,8 @@ class OverviewTest {
   @Test
   void anOverdueScheduleIsListedUntilItsFixRuns() {
     bed.call(
-        ScheduleOperations.SET, new SetSchedule("main/shop", "24h", null, "100", null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("main/shop", "24h", null, "100", null, null, null, null));
     assertThat(attention()).isEmpty();
     pass(Duration.ofMinutes(56));
     applyFix(onlyItem(AttentionKind.SCHEDULE_FAILED));

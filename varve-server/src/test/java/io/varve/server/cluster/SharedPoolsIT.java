@@ -339,9 +339,11 @@ class SharedPoolsIT {
     guestWrites(4);
     h1.varve().data().write(at("template"), 0, new ByteArrayInputStream(filled(512, 9)), 512);
     h1.command(
-        ScheduleOperations.SET, new SetSchedule("pool:main", "7d", "1d", "100%", null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("pool:main", "7d", "1d", "100%", null, null, null, null));
     h1.command(
-        ScheduleOperations.SET, new SetSchedule("vm:web", "7d", "1d", "100%", null, null, null));
+        ScheduleOperations.SET,
+        new SetSchedule("vm:web", "7d", "1d", "100%", null, null, null, null));
 
     // Neither of them has the VM.
     Stream.of(h1, h2)

@@ -170,7 +170,7 @@ class ClusterSettingsIT {
     bed.host(1)
         .command(
             BackupOperations.CREATE,
-            new CreateBackups("safe", "vm:web", true, false, null, null, false));
+            new CreateBackups("safe", "vm:web", true, false, null, null, false, null));
 
     assertThat(findings(2))
         .containsExactly(

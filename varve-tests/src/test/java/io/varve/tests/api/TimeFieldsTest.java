@@ -10,10 +10,10 @@ import org.junit.jupiter.api.Test;
 /// Times and durations in requests.
 class TimeFieldsTest extends ApiTest {
   @Test
-  void aResultHasTheTimeAndWarnsOfABareM() throws IOException {
+  void aResultHasTheTimeAndABareMIsRefused() throws IOException {
     String snapshots = "/pools/p/disks/a/snapshots";
     Http.Answer bare = bed.socket().post(snapshots, Map.of("name", "a", "expires", "1m"));
-    assertThat(bare.expect(201).text("/warnings/0")).contains("1 minute");
+    assertThat(bare.expect(400).text("/cure")).contains("1min");
     Http.Answer zoned =
         bed.socket().post(snapshots, Map.of("name", "b", "expires", "2090-07-01 2am Asia/Tokyo"));
     assertThat(zoned.expect(201).text("/expires")).isEqualTo("2090-06-30T17:00:00Z");

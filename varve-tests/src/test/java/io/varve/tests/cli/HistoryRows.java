@@ -28,7 +28,7 @@ final class HistoryRows {
                   HistoryRows::fillVault,
                   RUN.then(bed -> Files.delete(bed.home.resolve("space-history"))),
                   RUN.discarding(bed -> {
-                    assertThat(bed.ok("schedule list")).contains("pool vault", "30d,12m");
+                    assertThat(bed.ok("schedule list")).contains("pool vault", "30d,12mo");
                     assertThat(bed.ok("backup create vm:web store"))
                         .contains("7d")
                         .doesNotContain("30d");
@@ -44,7 +44,7 @@ final class HistoryRows {
                     forecast(bed, 89);
                   },
                   RUN,
-                  RUN.discarding(bed -> assertThat(bed.ok("schedule list")).contains("30d,12m")))
+                  RUN.discarding(bed -> assertThat(bed.ok("schedule list")).contains("30d,12mo")))
               .with(Trait.ADVICE),
           row(
               FindingCode.REPLICA_RETENTION,

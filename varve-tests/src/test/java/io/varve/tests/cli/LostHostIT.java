@@ -107,7 +107,7 @@ class LostHostIT {
       for (String vm : List.of("template", "db")) {
         ok(cli, "vm protect " + vm + " --unset all");
       }
-      ok(cli, "vm protect db --keep 9d --dest-keep 12m");
+      ok(cli, "vm protect db --keep 9d --dest-keep 12mo");
       // Neither changes a disk, so no new snapshot carries them.
       old.virsh("autostart", "db").ok();
       old.virsh("start", "app1", "--paused").ok();

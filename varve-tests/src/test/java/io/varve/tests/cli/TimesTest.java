@@ -51,7 +51,7 @@ class TimesTest {
   }
 
   @Test
-  void aBareMWarnsAndMinAndMoDoNot() {
+  void aBareMIsRefusedIfItDeletesAndOtherwiseWarns() {
     ok("vm snapshot shop@a");
     for (String line :
         List.of(
@@ -65,7 +65,10 @@ class TimesTest {
             "job wait --timeout")) {
       assertThat(varve.run((line + " 1m").split(" ")).err())
           .as(line)
-          .containsOnlyOnce("warning: 1m means 1 minute");
+          .containsOnlyOnce(
+              line.matches(".*(find|--every|--timeout).*")
+                  ? "warning: 1m means 1 minute"
+                  : "is ambiguous");
       assertThat(varve.run((line + " 1min").split(" ")).err()).as(line).doesNotContain("means");
       assertThat(ok(line, "1mo").err()).as(line).doesNotContain("means");
     }
@@ -75,11 +78,11 @@ class TimesTest {
 
   @Test
   void aRetentionKeepsItsStoredForm() {
-    assertThat(ok("schedule set main --keep 1m").err()).contains("warning", "1 month");
+    varve.refused(2, "schedule", "set", "main", "--keep", "1m");
     assertThat(ok("schedule set main --keep 30min").err()).contains("warning", "the last 30");
     assertThat(ok("schedule set main --keep 7d,12m").err()).doesNotContain("month");
     Cli.Result set = ok("schedule set main --json --at 2am --keep", "3 and 7d and 12mo");
-    assertThat(set.json().findValue("keep").asString()).isEqualTo("3,7d,12m");
+    assertThat(set.json().findValue("keep").asString()).isEqualTo("3,7d,12mo");
     assertThat(set.json().findValue("at").asString()).isEqualTo("02:00");
     ok("schedule set main --at 02:00:00");
     varve.refused(2, "schedule", "set", "main", "--at", "02:00:30");

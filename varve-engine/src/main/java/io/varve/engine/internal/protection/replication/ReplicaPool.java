@@ -89,10 +89,7 @@ record ReplicaPool(
       @Nullable Instant automatic) {
     return PendingRemark.copied(
             description, automatic == null ? null : retentionTime(replica, automatic))
-        // A key is often restricted only after its first transfer. The source has been admitted.
-        .received(
-            source,
-            replica == null || (source != null && replica.source() != null) ? sender : null);
+        .received(source, replica == null ? sender : null);
   }
 
   /// The sender's time of a snapshot, limited to the range from the replica's newest scheduled

@@ -115,7 +115,7 @@ public final class PendingRemark {
   /// Also records the disk as a replica.
   ///
   /// @param source null for a superseded source, which only adds a side branch
-  /// @param sender the name to record for a replica that has none, or null
+  /// @param sender the name to record for a new replica, or null
   public PendingRemark received(@Nullable SourceId source, @Nullable String sender) {
     return new PendingRemark(
         Args.decode(values.encode())
