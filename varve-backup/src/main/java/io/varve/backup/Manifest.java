@@ -84,8 +84,10 @@ public record Manifest(
 
   /// True if a user has named its snapshot. A restored snapshot is not automatic, but has kept the
   /// name that Varve gave it.
-  boolean isNamed() {
-    return !automatic && !isAutomaticByDefault(Schedule.isSnapshotName(snapshot()), snapshot());
+  public boolean isNamed() {
+    return !automatic
+        && !Schedule.isSnapshotName(snapshot())
+        && !snapshot().matches("copy-\\d{4}-\\d\\d-\\d\\d-\\d{6}(-auto)?(-\\d+)*");
   }
 
   /// The names of the files in its tree.

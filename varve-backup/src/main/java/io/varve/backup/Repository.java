@@ -362,12 +362,20 @@ public final class Repository implements AutoCloseable {
     }
   }
 
-  /// Changes the host's settings in a backup, unless another home has written it.
-  public void replaceSettings(Backup backup, String settings) throws IOException {
-    if (inventory.isOwn(backup.tree()) && !settings.equals(backup.manifest().settings())) {
+  /// Changes the host's settings and the retention in a source's newest backup, unless another home
+  /// has written it. It deletes nothing.
+  ///
+  /// @param settings null to keep them
+  /// @param keep null keeps all
+  public void replaceSettings(Backup backup, @Nullable String settings, @Nullable Keep keep)
+      throws IOException {
+    Manifest manifest =
+        (settings == null ? backup.manifest() : backup.manifest().withSettings(settings))
+            .withKeep(keep);
+    if (inventory.isOwn(backup.tree()) && !manifest.equals(backup.manifest())) {
       try (SharedLock _ = connection.lock(files)) {
         lockUploads();
-        BackupList.replace(files, backup, backup.manifest().withSettings(settings));
+        BackupList.replace(files, backup, manifest);
       }
     }
   }

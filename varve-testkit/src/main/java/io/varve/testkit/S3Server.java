@@ -4,10 +4,14 @@ package io.varve.testkit;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -235,6 +239,30 @@ public final class S3Server implements AutoCloseable {
   public String bucket(String name, boolean objectLock) throws IOException {
     request("PUT", "/" + name, "-H", "x-amz-bucket-object-lock-enabled: " + objectLock).ok();
     return "s3:" + endpoint() + "/" + name;
+  }
+
+  /// Gives a bucket a lifecycle rule for its noncurrent versions.
+  public void expireOldVersions(String bucket) throws IOException {
+    String rules =
+        "<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>"
+            + "<NoncurrentVersionExpiration><NoncurrentDays>30</NoncurrentDays></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>";
+    String digest;
+    try {
+      digest =
+          Base64.getEncoder()
+              .encodeToString(
+                  MessageDigest.getInstance("MD5").digest(rules.getBytes(StandardCharsets.UTF_8)));
+    } catch (NoSuchAlgorithmException e) {
+      throw new IllegalStateException(e);
+    }
+    request(
+            "PUT",
+            "/" + bucket + "?lifecycle=",
+            "-H",
+            "Content-MD5: " + digest,
+            "--data-binary",
+            rules)
+        .ok();
   }
 
   public Restic restic(String location) {

@@ -23,6 +23,7 @@ import io.varve.cli.text.Table.Column;
 import io.varve.engine.text.Count;
 import io.varve.ops.run.RunText;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -54,6 +55,16 @@ import picocli.CommandLine.Parameters;
 final class BackupGroup {
   private static String label(StoredBackup backup) {
     return backup.name() + "@" + backup.snapshot();
+  }
+
+  private static String keptAs(Session session, StoredBackup backup) {
+    Instant expires = backup.expires();
+    return backup.keptAs().isEmpty()
+        ? "expired"
+        : String.join(",", backup.keptAs())
+            + (expires != null && backup.keptAs().contains("named")
+                ? " until " + session.time(expires)
+                : "");
   }
 
   private static void report(Session session, List<String> problems) {
@@ -184,7 +195,13 @@ final class BackupGroup {
   @Command(
       name = "list",
       aliases = "ls",
-      description = "Lists the backups in a repository.",
+      description = {
+        "Lists the backups in a repository.",
+        "KEPT AS says why each stays: a term of the retention, such as daily; named or held;"
+            + " manual, for the extra backups of a day; distinct, because identical backups count"
+            + " as one; or a safeguard, such as newest or last-good. The next backup deletes those"
+            + " that have expired."
+      },
       footerHeading = "%nExample:%n",
       footer = "  varve backup list offsite")
   static final class Listing extends Action {
@@ -222,7 +239,7 @@ final class BackupGroup {
                     ? ""
                     : ", lacks " + String.join(", ", each.missingDisks())),
             session.size(each.sizeBytes()),
-            each.keptAs().isEmpty() ? "-" : String.join(",", each.keptAs()));
+            keptAs(session, each));
       }
       session.answer(listing, table, "no backups");
       report(session, listing.problems());

@@ -417,16 +417,15 @@ final class VmProtect extends Action {
           // Without an answer, the mirrors keep their data.
           .filter(each ->
               each.destructive() && (asks(session) || !each.keep().equals(Keep.NONE.toString())))
-          .forEach(each -> deletions.add("  vm %s, %s".formatted(plan.vm(), each.text())));
+          .forEach(each -> deletions.add("vm %s, %s.".formatted(plan.vm(), each.text())));
     }
     if (deletions.isEmpty()) {
       return true;
     }
     // A question has one line.
-    session.note("This change deletes history, or ends a backup:");
-    String last = deletions.removeLast();
-    deletions.forEach(session::note);
-    return session.confirmed(last);
+    session.note("This change deletes history, or ends a destination:");
+    deletions.forEach(each -> session.note("  " + each));
+    return session.confirmed("Deleted history cannot be recovered.");
   }
 
   private HostProtection callForAll(Session session, boolean planOnly) {

@@ -122,6 +122,14 @@ public final class BackupHandlers {
     }
     for (Repository.Written each : backups) {
       Manifest backup = each.backup().manifest();
+      if (each.stored().isNew()
+          && backup.keep() != null
+          && backup.isNamed()
+          && backup.expires() == null) {
+        warnings.add(
+            "%s@%s is named, so it stays until you delete it, whatever the retention"
+                .formatted(backup.name(), backup.snapshot()));
+      }
       if (given != null && !given.equals(backup.keep())) {
         warnings.add(
             "%s keeps more than %s, because its schedule does; to keep less: varve vm protect %s --dest-keep %s"

@@ -60,7 +60,14 @@ final class BackupRetentions {
         repository
             .kept(history, expiry(context, to, history, keep, false))
             .forEach((id, reasons) ->
-                words.put(id, reasons.stream().sorted().map(Enums::word).toList()));
+                words.put(
+                    id,
+                    reasons.stream()
+                        .filter(each ->
+                            each != KeepReason.MANUAL || !reasons.contains(KeepReason.NAMED))
+                        .sorted()
+                        .map(Enums::word)
+                        .toList()));
       }
     }
     selected.stream()
@@ -87,11 +94,13 @@ final class BackupRetentions {
         Manifest newest = history.getLast().manifest();
         if (sources.contains(newest.source())
             || newest.disks().stream().anyMatch(disk -> sources.contains(disk.id()))) {
+          // The command does not say when the next backups follow.
+          Cadence every = keep.hourly() > 0 ? Cadence.HOURLY : Cadence.DAILY;
           new RetentionChange(
                   recorded(repository, newest.source(), history),
+                  every,
                   keep,
-                  // The command does not say when the next backups follow.
-                  keep.hourly() > 0 ? Cadence.HOURLY : Cadence.DAILY,
+                  every,
                   BackupForecast.of(repository, history, expiry(context, to, history, keep, true)),
                   context.clock().instant())
               .requireHarmless(newest.name(), "backup");

@@ -54,7 +54,7 @@ record PruneCheck(OperationContext context, Findings found) {
                       ? "its lifecycle rules cannot be read"
                       : "no lifecycle rule expires them"),
               FixCommand.manual(
-                  "Add a lifecycle rule that expires noncurrent versions%s. The next upkeep reads it, with s3:GetLifecycleConfiguration."
+                  "Add a lifecycle rule that expires noncurrent versions%s, permit s3:GetLifecycleConfiguration, and repeat 'varve repo add'."
                       .formatted(RepositoryLocks.isLocked(entry) ? " after the lock period" : "")))
           .urgentIf(versions.pruned() && !versions.unreadable());
     }

@@ -233,7 +233,14 @@ final class RetentionEffects {
   /// @param former [Keep#NONE] if it kept everything
   private void report(@Nullable Destination to, Keep former, Keep rule, VmSchedules.Expiry expiry) {
     Instant now = context.clock().instant();
-    RetentionChange change = new RetentionChange(former, rule, after.every(), expiry, now);
+    RetentionChange change =
+        new RetentionChange(
+            former,
+            (before.schedule() == null ? after : before.schedule()).every(),
+            rule,
+            after.every(),
+            expiry,
+            now);
     Instant oldest = expiry.kept().isEmpty() ? null : expiry.kept().getFirst();
     boolean backups = to != null && to.isRepository();
     String noun = backups ? "backup" : "snapshot";

@@ -202,7 +202,8 @@ public final class SentDomains {
             VmEvents events = old.eventsOrNone();
             VmEvents marked =
                 new VmEvents(events.reverts(), events.ungrouped(), List.of(each.deletion()));
-            repository.replaceSettings(last, ApiJson.compact(old.withEvents(marked)));
+            repository.replaceSettings(
+                last, ApiJson.compact(old.withEvents(marked)), last.manifest().keep());
           }
         }
       }

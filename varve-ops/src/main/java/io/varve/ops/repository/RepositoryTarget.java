@@ -4,6 +4,7 @@ package io.varve.ops.repository;
 import io.varve.backup.Backup;
 import io.varve.backup.BackupExpiry;
 import io.varve.backup.Inventory;
+import io.varve.backup.Manifest;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.Copies;
@@ -103,14 +104,25 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   public boolean confirm(UUID vm, UUID snapshot, @Nullable String settings) throws IOException {
     Backup newest = repository.newest(vm, snapshot);
     if (newest != null) {
-      if (settings != null) {
-        repository.replaceSettings(newest, settings);
-      }
+      repository.replaceSettings(newest, settings, extended(newest.manifest()));
       options.results.accept(
           new Repository.Written(
               newest, new Stored(false, Map.of(), List.of(), 0, Map.of()), List.of()));
     }
     return newest != null;
+  }
+
+  /// A longer retention is recorded at once, so that no later command can undo it unasked. A
+  /// shorter one waits for the next backup. Null keeps all.
+  private @Nullable Keep extended(Manifest newest) {
+    Keep recorded = newest.keep();
+    Keep policy = policy(context.internals().vmSchedules().ofVm(newest.name()).orElse(null));
+    if (recorded == null
+        || policy == null
+        || !RetentionGate.either(recorded, policy).equals(policy)) {
+      return recorded;
+    }
+    return policy.isNone() ? null : policy;
   }
 
   /// Returns true if it has deleted backups.
@@ -203,7 +215,13 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
 
       @Override
       public boolean isExplicit() {
-        return options.keep != null
+        // A command that extends the retention deletes nothing on that account.
+        boolean extending =
+            recorded != null
+                && chosen != null
+                && !chosen.equals(recorded)
+                && chosen.covers(recorded);
+        return (options.keep != null && !extending)
             || (chosen != null
                 && source.state() != null
                 && !source.takeOver()

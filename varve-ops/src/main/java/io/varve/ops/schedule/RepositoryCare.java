@@ -42,7 +42,11 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
       attempt(FailureCause.Step.PRUNE, () -> prune(entry));
     }
     OldVersions versions = new OldVersions(home, entry);
-    if (context.caller().has(Permission.ADMINISTER) && versions.last() != null) {
+    OldVersions.Unexpired unexpired = versions.last();
+    if (context.caller().has(Permission.ADMINISTER)
+        && unexpired != null
+        && unexpired.pruned()
+        && !unexpired.unreadable()) {
       // The bucket may have got its lifecycle rule.
       attempt(
           FailureCause.Step.PRUNE,

@@ -23,8 +23,8 @@ final class ScheduleChange {
   /// See [RetentionChange#requireHarmless].
   static void requireHarmless(OperationContext context, Schedule wanted) {
     VmSchedules schedules = context.internals().vmSchedules();
-    Map<ScheduleSubject, Keep> rules = new HashMap<>();
-    schedules.stored().forEach(each -> rules.put(each.subject(), each.keep()));
+    Map<ScheduleSubject, Schedule> rules = new HashMap<>();
+    schedules.stored().forEach(each -> rules.put(each.subject(), each));
     Map<String, String> vms = new HashMap<>();
     context
         .internals()
@@ -32,7 +32,7 @@ final class ScheduleChange {
         .list()
         .forEach(vm -> vm.disks().forEach(disk -> vms.put(disk, vm.name())));
     ScheduleSubject subject = wanted.subject();
-    Map<Keep, List<String>> byFormerRule = new LinkedHashMap<>();
+    Map<Schedule, List<String>> byFormerRule = new LinkedHashMap<>();
     for (String disk : disks(context, subject, vms)) {
       List<ScheduleSubject> nearestFirst = new ArrayList<>(List.of(ScheduleSubject.disk(disk)));
       Stream.ofNullable(vms.get(disk)).map(ScheduleSubject::vm).forEach(nearestFirst::add);
@@ -40,18 +40,19 @@ final class ScheduleChange {
       if (nearestFirst.stream()
           .takeWhile(each -> !each.equals(subject))
           .noneMatch(rules::containsKey)) {
-        Keep former =
+        Schedule former =
             nearestFirst.stream()
                 .flatMap(each -> Stream.ofNullable(rules.get(each)))
                 .findFirst()
-                .orElse(Keep.NONE);
+                .orElse(new Schedule(subject, Keep.NONE, wanted.every(), wanted.stopAt(), false));
         byFormerRule.computeIfAbsent(former, _ -> new ArrayList<>()).add(disk);
       }
     }
     byFormerRule.forEach((former, disks) -> {
-      if (former.isNone() || !wanted.keep().covers(former)) {
+      if (RetentionChange.isShorter(former.keep(), former.every(), wanted.keep(), wanted.every())) {
         new RetentionChange(
-                former,
+                former.keep(),
+                former.every(),
                 wanted.keep(),
                 wanted.every(),
                 schedules.expiry(disks, wanted.keep()),

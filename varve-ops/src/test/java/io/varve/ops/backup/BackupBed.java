@@ -188,4 +188,14 @@ final class BackupBed implements AutoCloseable {
   public void close() {
     ops.close();
   }
+
+  /// Lets the retention delete the backup of a named snapshot, if it is taken afterwards.
+  void expire(String disk, String snapshot) {
+    ops.varve()
+        .schedules()
+        .expire(
+            DiskAddress.disk("main", disk).at(snapshot),
+            Instant.now().plus(offset).plusSeconds(30));
+    offset = offset.plusSeconds(31);
+  }
 }

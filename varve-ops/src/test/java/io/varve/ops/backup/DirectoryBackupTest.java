@@ -105,6 +105,7 @@ class DirectoryBackupTest {
 
   @Test
   void incrementsSurviveThePruningOfTheirBaseAndResticReadsThem() throws IOException {
+    bed.expire("shop", "monday");
     assertThat(bed.add(directory).created()).isTrue();
     assertThat(bed.backUp("shop").uploadedBytes()).isBetween(3L * MIB, 3L * MIB + CHUNK);
     assertThat(bed.backUp("shop").created()).isFalse();
@@ -141,6 +142,7 @@ class DirectoryBackupTest {
 
   @Test
   void aRepositoryOfResticKeepsItsOwnSnapshotsAndMayRetagOurs() throws IOException {
+    bed.expire("shop", "monday");
     restic.run("init", "--repository-version", "2").ok();
     restic.run("backup", Files.writeString(folder.resolve("notes"), "notes").toString()).ok();
     assertThat(bed.add(directory).created()).isFalse();
@@ -155,12 +157,12 @@ class DirectoryBackupTest {
   }
 
   @Test
-  void theBackupOfANamedSnapshotWarnsOfItsRetention() {
+  void theBackupOfANamedSnapshotSaysThatItStays() {
     bed.add(directory);
     CreateBackups request =
         new CreateBackups(BackupBed.REPO, "shop", false, true, "30d", null, false, null);
     assertThat(bed.ops.call(BackupOperations.CREATE, request).warnings())
-        .anyMatch(warning -> warning.contains("also applies to shop@monday"));
+        .anyMatch(warning -> warning.contains("shop@monday is named"));
   }
 
   @Test
@@ -261,7 +263,7 @@ class DirectoryBackupTest {
       bed.write("shop", (long) day * MIB, 512);
       assertThat(bed.upkeep().exitCode()).isZero();
     }
-    assertThat(bed.list()).hasSize(2);
+    assertThat(bed.list()).as("monday and two days").hasSize(3);
     assertThat(bed.ops.varve().snapshots().list(SHOP)).as("monday and the base").hasSize(2);
     assertThat(bed.status().ok()).isTrue();
     NameRepository name = new NameRepository(BackupBed.REPO);
@@ -300,7 +302,7 @@ class DirectoryBackupTest {
         new DeleteBackup(BackupBed.REPO, "shop", bed.list().getLast().id()));
     assertThat(bed.status().ok()).isFalse();
     assertThat(bed.upkeep().exitCode()).isZero();
-    assertThat(bed.list()).hasSize(2);
+    assertThat(bed.list()).hasSize(3);
   }
 
   @Test

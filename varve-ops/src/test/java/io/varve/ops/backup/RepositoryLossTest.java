@@ -36,6 +36,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// What a repository loses is reported, and uploaded again so that a new host can restore it.
 @Tag("slow")
 class RepositoryLossTest {
+  /// Retention would spare the backups of snapshots with other names.
+  private static final String MONDAY = "copy-2027-01-04-020000";
+
+  private static final String TUESDAY = "copy-2027-01-05-020000";
+
   @TempDir Path folder;
   private Path directory;
   private BackupBed bed;
@@ -48,7 +53,7 @@ class RepositoryLossTest {
     bed = new BackupBed(folder.resolve("a"));
     bed.add(directory);
     bed.createDisk("shop", 1 << 20);
-    for (String name : List.of("monday", "tuesday")) {
+    for (String name : List.of(MONDAY, TUESDAY)) {
       bed.write("shop", 0, 1 << 16);
       bed.snapshot("shop", name);
       bed.backUp("shop", null, null, true);
@@ -115,7 +120,7 @@ class RepositoryLossTest {
         .satisfies(loss -> {
           assertThat(loss.destination()).isEqualTo(BackupBed.PLACE);
           assertThat(loss.disks()).containsExactly("main/shop");
-          assertThat(loss.description()).contains("shop@monday", "shop@tuesday");
+          assertThat(loss.description()).contains("shop@" + MONDAY, "shop@" + TUESDAY);
         });
     assertThat(DestinationLosses.list(bed.ops.contextOf(OpsBed.token(Role.OPERATOR, "main"))))
         .isEmpty();
@@ -134,7 +139,7 @@ class RepositoryLossTest {
     bed.upkeep();
     assertThat(bed.losses())
         .extracting(DestinationLosses.Loss::description)
-        .containsExactly("the backup shop@monday was missing");
+        .containsExactly("the backup shop@" + MONDAY + " was missing");
 
     for (Path file : files(bed.folder.resolve("home/repository-inventory"))) {
       Files.writeString(file, "{");
@@ -154,13 +159,13 @@ class RepositoryLossTest {
     bed.upkeep();
     assertThat(bed.losses())
         .extracting(DestinationLosses.Loss::description)
-        .containsExactly("the backup shop@monday was missing");
+        .containsExactly("the backup shop@" + MONDAY + " was missing");
   }
 
   @Test
   void retentionDeletesOnAnyHostTagsAndPrunesAreNoLoss() throws IOException {
     try (BackupBed other = newHost()) {
-      other.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", "monday"));
+      other.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", MONDAY));
     }
     restic.run("check").ok();
     bed.write("shop", 0, 512);
@@ -265,8 +270,8 @@ class RepositoryLossTest {
                       new CreateBackups(
                           BackupBed.REPO, "shop", false, true, "1", null, false, null))
                   .warnings())
-          .contains("deleted the expired backup shop@monday")
-          .doesNotContain("deleted the expired backup shop@tuesday")
+          .contains("deleted the expired backup shop@" + MONDAY)
+          .doesNotContain("deleted the expired backup shop@" + TUESDAY)
           .anyMatch(text -> text.contains("the newer one stays"));
     }
   }

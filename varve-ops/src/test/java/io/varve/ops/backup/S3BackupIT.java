@@ -136,6 +136,9 @@ class S3BackupIT {
     server.restic(location).run("check").ok();
     bed.restore("big", null, "earlier", false, unpruned);
     assertThat(bed.content("main/earlier")).isEqualTo(before);
+
+    server.expireOldVersions("pruned");
+    assertThat(bed.upkeep().findings()).noneMatch(item -> item.code() == FindingCode.PRUNE_BLOCKED);
   }
 
   @Test
@@ -144,6 +147,7 @@ class S3BackupIT {
     Restic restic = server.restic(location);
     Instant start = Instant.now();
     bed.add(server, location, "3d", null);
+    bed.expire("shop", "monday");
     bed.backUp("shop");
     bed.write("shop", MIB, MIB);
     StoredBackup kept = bed.backUp("shop", "1", null, false).backup();

@@ -179,7 +179,7 @@ class AdditionalBackupTest {
 
     work(Duration.ofDays(1));
     upkeep();
-    assertThat(backups()).hasSize(2).allMatch(name -> name.startsWith("auto-"));
+    assertThat(backups()).hasSize(3).contains("good").doesNotContain(earlier, manual);
   }
 
   @ParameterizedTest

@@ -321,8 +321,9 @@ class LongHistoryTest {
             .convertValue(
                 Map.of("what", "vm:shop", "repository", "safe", "keep", "1h", "noSnapshot", true),
                 CreateBackups.class);
-    assertThat(OpsBed.refusal(() -> host.call(BackupOperations.CREATE, shorter)))
-        .isEqualTo("conflict");
+    assertThat(host.call(BackupOperations.CREATE, shorter).warnings())
+        .anyMatch(text -> text.contains("keeps more than 1h"));
+    assertThat(storedIn(REPOSITORY)).isEqualTo(newest(8));
     protect("1h", "1h");
     assertThat(storedIn(REPOSITORY)).isEqualTo(newest(1));
   }

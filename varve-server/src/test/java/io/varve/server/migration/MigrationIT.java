@@ -431,7 +431,8 @@ class MigrationIT {
     Path file = bed.createDisk("f");
     qemu("cached", "format=qcow2,file=" + bed.createDisk("cached"));
     h1.varve().vms().add("cached", "qmp:" + monitor("cached"));
-    assertThatThrownBy(() -> prepare("cached")).hasMessageContaining("page cache");
+    assertThatThrownBy(() -> h1.call(MigrationOperations.PREPARE, new MigrateVm("cached", "h2")))
+        .hasMessageContaining("page cache");
     Process source = qemu("f1", "format=qcow2,cache=none,file=" + file);
     h1.varve().vms().add("f", "qmp:" + monitor("f1"));
     String memory = "unix:" + h3.sockets.resolve("f.memory");

@@ -200,9 +200,11 @@ final class DestinationRows {
     bed.atEnd(server::close);
     bed.useRealTime();
     bed.disk();
+    String location = server.bucket("locked", true);
+    server.expireOldVersions("locked");
     bed.repository(
         "%s/varve --lock 3d --yes --credentials %s"
-            .formatted(server.bucket("locked", true), bed.secret(S3Server.CREDENTIALS)));
+            .formatted(location, bed.secret(S3Server.CREDENTIALS)));
     bed.ok("backup create p/lab store");
     bed.passHours(48);
     bed.upkeep();

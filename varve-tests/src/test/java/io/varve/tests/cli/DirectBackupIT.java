@@ -415,8 +415,10 @@ class DirectBackupIT {
     assertThat(vms.ok("vm protect web --exclude vdb")).doesNotContain("deleted");
     assertThat(bed.names("usb", "web")).hasSize(2);
     assertThat(bed.restored("usb", "web", first).getLast()).hasSize(2 * MIB);
+    vms.write("web");
     bed.night();
     assertThat(bed.names("usb", "web")).contains(first);
+    vms.write("web");
     bed.night();
     assertThat(bed.names("usb", "web")).hasSize(2).doesNotContain(first);
   }
@@ -471,7 +473,7 @@ class DirectBackupIT {
     bed.startWithData("web", "web.raw", 4);
     String all = "vm protect --all --libvirt " + daemon.uri();
     vms.ok(all + " --pool p --keep 7d --to repo::usb");
-    vms.ok("vm protect web --to " + to);
+    vms.ok("vm protect web --yes --to " + to);
     String refusal = vms.fails(all + " --direct");
 
     for (int night = 0; night < 2; night++) {

@@ -52,7 +52,7 @@ final class HistoryRows {
               bed -> {
                 bed.protect("vault", "web");
                 bed.ok("vm protect web --dest-keep 30d");
-                bed.ok("schedule set vault/web --keep 3d");
+                bed.ok("schedule set vault/web --keep 3d --yes");
               },
               RUN),
           row(

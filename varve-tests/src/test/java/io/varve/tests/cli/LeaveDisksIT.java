@@ -204,7 +204,7 @@ class LeaveDisksIT {
       bed.fails(all + " --pool p " + wrong);
     }
     assertThat(bed.host.home.resolve("host-rules")).doesNotExist();
-    assertThat(bed.ok(all + " --pool p --keep 3d --to other --except test-*"))
+    assertThat(bed.ok(all + " --pool p --keep 3d --to other --except test-* --yes"))
         .contains(
             "vm web: protected",
             "vm pooled: protected",

@@ -90,7 +90,7 @@ class PolicyIT {
   }
 
   @Test
-  void aTerminalIsAskedBeforeHistoryIsDeletedAndAScriptIsNot() throws IOException {
+  void aTerminalIsAskedBeforeHistoryIsDeletedAndAScriptNeedsYes() throws IOException {
     bed.host.protect("repo::store", "web");
     bed.host.write("p/web", 2);
     bed.host.passHours(24);
@@ -103,9 +103,12 @@ class PolicyIT {
 
     assertThat(declined.code()).isOne();
     assertThat(declined.err())
-        .contains("deletes history:\n  vm web, repo::store: retention 1 deletes 1 of 2 backups");
+        .contains(
+            "deletes history, or ends a destination:\n"
+                + "  vm web, repo::store: retention 1 deletes 1 of 2 backups");
     assertThat(bed.ok("backup list store -H").lines()).hasSize(2);
-    bed.host.cli.ok(command);
+    bed.host.cli.refused(2, command);
+    bed.ok("vm protect web --dest-keep 1 --yes");
     assertThat(bed.ok("backup list store -H").lines()).hasSize(1);
   }
 

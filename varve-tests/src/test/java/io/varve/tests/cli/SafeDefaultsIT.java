@@ -122,6 +122,14 @@ class SafeDefaultsIT {
   }
 
   @Test
+  void aRetentionThatWasShownOutlastsItsRemoval() throws IOException {
+    startProtected("web");
+    vms.ok("vm protect web --dest-keep 30d");
+    vms.ok("vm protect web --unset dest-keep");
+    assertThat(vms.ok("backup list usb --json")).contains("30d");
+  }
+
+  @Test
   void aScriptMustConfirmAShorterScheduleOrBackupRetention() throws IOException {
     vms.ok("pool create q " + bed.host.folder.resolve("q"));
     vms.ok("disk create q/d 1M");
@@ -133,7 +141,11 @@ class SafeDefaultsIT {
     assertRefused("backup create q/d usb --keep 1y", "1 more within a week");
 
     assertThat(vms.ok("schedule list -H")).contains("7d");
-    vms.ok("schedule set q --keep 30d");
+    vms.ok("schedule set q --keep 30 --yes");
+    assertRefused("schedule set q --every 1h", "1 more within a week");
+    vms.ok("disk write q/d 0 --pattern 0x01 --length 512");
+    vms.ok("backup create q/d usb --keep 30d");
+    assertThat(vms.ok("backup list usb -H").lines()).hasSize(2);
     vms.ok("backup create q/d usb --keep 1y --yes");
   }
 

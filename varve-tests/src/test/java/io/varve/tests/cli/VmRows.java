@@ -402,7 +402,7 @@ final class VmRows {
   }
 
   private static void outlastRetention(FindingBed bed) throws IOException {
-    bed.ok("schedule set vm:efi --keep 1d");
+    bed.ok("schedule set vm:efi --keep 1d --yes");
     for (int day = 0; day < 3; day++) {
       bed.passHours(24);
       // The hook gets the finding once a day.

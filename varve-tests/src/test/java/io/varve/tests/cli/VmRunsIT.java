@@ -37,7 +37,7 @@ class VmRunsIT {
           .containsExactly("adopted", "direct", "mirrored");
       assertThat(last(bed).vms().get(1).readBytes()).isEqualTo(8 << 20);
       assertThat(last(bed).vms().get(1).storedBytes()).isBetween(8L << 20, 9L << 20);
-      vms.ok("vm protect mirrored --no-direct --to none");
+      vms.ok("vm protect mirrored --no-direct --to none --yes");
       assertThat(vms.fails("status")).contains("it lacks what the rule for all domains has");
       vms.ok("vm protect --all --except mirrored --libvirt " + daemon.uri());
       assertThat(vms.ok("status"))

@@ -170,7 +170,7 @@ class ReleasedDomainsIT {
         .noneMatch(row -> row.contains("test-") || row.contains("debian"));
 
     // The rule still tells the settings that it has made from those of the administrator.
-    assertThat(host.ok("vm protect --all --keep 2d --libvirt " + libvirt.uri()).out())
+    assertThat(host.ok("vm protect --all --keep 2d --yes --libvirt " + libvirt.uri()).out())
         .contains(
             "vm blog: protected", "vm web: protected", "vm mail: protected", "test-1: excepted")
         .containsOnlyOnce("vm blog: protected")

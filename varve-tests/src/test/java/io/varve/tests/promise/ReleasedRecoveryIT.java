@@ -96,7 +96,7 @@ class ReleasedRecoveryIT {
       StoredDomains.writeAsGuest(libvirt, 0, 53);
       libvirt.virsh("destroy", "mail", "--graceful").ok();
       String to = " --to vault --to repo::offsite";
-      host.ok("vm protect app,db --keep 7d --dest-keep 12m --away 14d" + to);
+      host.ok("vm protect app,db --keep 7d --dest-keep 12mo --away 14d" + to);
       host.ok(
           "vm protect --all --except test-* --pool main --keep 3d --libvirt " + libvirt.uri() + to);
       host.ok("upkeep");
