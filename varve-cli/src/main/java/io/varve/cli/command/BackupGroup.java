@@ -322,7 +322,7 @@ final class BackupGroup {
             + " ID.",
       },
       footerHeading = "%nExample:%n",
-      footer = "  varve backup hold usb shop@auto-2027-07-14-0200 --reason audit")
+      footer = "  varve backup hold offsite shop@nightly --reason audit")
   static final class Hold extends Action {
     @Mixin Selection backup = new Selection();
 
@@ -347,7 +347,7 @@ final class BackupGroup {
       name = "release",
       description = "Releases the hold on a backup, so that its retention applies again.",
       footerHeading = "%nExample:%n",
-      footer = "  varve backup release usb shop@auto-2027-07-14-0200")
+      footer = "  varve backup release offsite shop@nightly")
   static final class Release extends Action {
     @Mixin Selection backup = new Selection();
 

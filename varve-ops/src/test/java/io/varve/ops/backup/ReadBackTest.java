@@ -221,7 +221,8 @@ class ReadBackTest {
   void aFullCheckKeepsALaterBackupFromADamagedChunkThatNoneNeeded() throws IOException {
     bed.write("shop", 0, 2 * MIB);
     bed.snapshot("shop", "tuesday");
-    bed.backUp("shop", "1", null, true);
+    bed.backUp("shop", null, null, true);
+    bed.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", "monday"));
     damageChunk(1);
     assertThat(bed.check(true).ok()).isTrue();
 

@@ -89,7 +89,10 @@ class DirectRestoreIT {
     vms.ok("vm protect web --dest-keep 1d --yes");
     bed.night();
     bed.night();
-    assertThat(bed.names("usb", "web")).contains("before-restore").doesNotContain("good");
+    assertThat(bed.names("usb", "web"))
+        .contains("before-restore", "good")
+        .filteredOn(name -> name.startsWith("auto-"))
+        .hasSize(1);
     MirrorBed.assertEqual(
         bed.restored(
             "usb",

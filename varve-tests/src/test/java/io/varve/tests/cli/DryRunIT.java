@@ -127,7 +127,7 @@ class DryRunIT {
         dryRun("upkeep", "");
         ok("upkeep");
       }
-      ok("schedule set vm:web --keep 1d");
+      ok("schedule set vm:web --keep 1d --yes");
       dryRun("upkeep", "");
 
       bed.start("twin");

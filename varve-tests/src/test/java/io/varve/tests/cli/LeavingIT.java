@@ -95,7 +95,7 @@ class LeavingIT {
   @Test
   void aReleaseEndsTheProtection() throws IOException {
     protect();
-    ok("schedule set disk:p/root --keep 3d");
+    ok("schedule set disk:p/root --keep 3d --yes");
     ok("replica send disk:p/root vault --follow");
     String release = "vm release web --to " + Files.createDirectory(bed.folder.resolve("out"));
     assertThat(ok(release + " --dry-run")).contains(PARTS);

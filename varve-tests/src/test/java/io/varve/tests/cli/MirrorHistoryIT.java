@@ -72,7 +72,7 @@ class MirrorHistoryIT {
     bed.renewUuid("shop");
     bed.write("shop");
     bed.ok("vm snapshot web@renamed");
-    assertThat(bed.ok(all + " --keep 3d"))
+    assertThat(bed.ok(all + " --keep 3d --yes"))
         .contains("vm shop: protected")
         .doesNotContain("has its own");
     assertThat(bed.problems()).isEmpty();
