@@ -27,6 +27,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -35,6 +37,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -71,6 +75,9 @@ final class PolicyModelTest {
     final Map<ProtectionSetting, String> own = new EnumMap<>(ProtectionSetting.class);
     final Set<Path> excluded = new HashSet<>();
     boolean off;
+
+    /// Its `--to none` has stopped a destination of the rule.
+    boolean refusesDestinations;
   }
 
   @Test
@@ -138,10 +145,12 @@ final class PolicyModelTest {
       case 10 -> attachAndFollowAFix(name);
       default -> bed.upkeep();
     }
-    // An override that has no effect loses its value.
     for (Model each : vms.values()) {
-      each.own.replaceAll(
-          (key, old) -> applies(key, effective(each)) ? old : CHOICES.get(key).getFirst());
+      each.refusesDestinations &= each.own.containsKey(TO) && !isDefault(TO, rule.get(TO));
+      // A time that has no effect loses its value.
+      if (!applies(AT, effective(each))) {
+        each.own.replace(AT, CHOICES.get(AT).getFirst());
+      }
     }
   }
 
@@ -157,7 +166,7 @@ final class PolicyModelTest {
 
   private static boolean applies(ProtectionSetting setting, Map<ProtectionSetting, String> all) {
     return switch (setting) {
-      case AT -> !"4h".equals(all.get(KEEP));
+      case AT -> !all.get(KEEP).contains("4h");
       case DEST_KEEP -> !isDefault(TO, all.get(TO));
       default -> true;
     };
@@ -171,7 +180,38 @@ final class PolicyModelTest {
   private Map<ProtectionSetting, String> effective(Model vm) {
     Map<ProtectionSetting, String> all = new HashMap<>(rule);
     all.putAll(vm.own);
+    all.computeIfPresent(KEEP, (_, keep) -> sum(keep, rule.get(KEEP)));
+    if (!isDefault(TO, rule.get(TO)) && !vm.refusesDestinations) {
+      all.put(
+          TO,
+          Stream.of(all.get(TO), rule.get(TO))
+              .filter(to -> !isDefault(TO, to))
+              .distinct()
+              .sorted()
+              .collect(Collectors.joining(" ")));
+    }
+    String ofRule = rule.get(DEST_KEEP);
+    if (isDefault(DEST_KEEP, vm.own.get(DEST_KEEP))) {
+      all.put(DEST_KEEP, ofRule);
+    } else if (!isDefault(TO, rule.get(TO))) {
+      all.put(
+          DEST_KEEP,
+          sum(vm.own.get(DEST_KEEP), isDefault(DEST_KEEP, ofRule) ? rule.get(KEEP) : ofRule));
+    }
     return all;
+  }
+
+  /// Each retention has one term. A VM's own adds to the rule's.
+  private static String sum(String own, String ofRule) {
+    if (own.equals("all") || ofRule.equals("all")) {
+      return "all";
+    }
+    if (own.endsWith("h") != ofRule.endsWith("h")) {
+      return own.endsWith("h") ? own + "," + ofRule : ofRule + "," + own;
+    }
+    return Collections.max(
+        List.of(own, ofRule),
+        Comparator.comparing(term -> Integer.valueOf(term.replaceAll("\\D", ""))));
   }
 
   private void setRule(ProtectionSetting setting, String value) {
@@ -189,6 +229,7 @@ final class PolicyModelTest {
     if (isDefault(setting, value) || applies(setting, effective(vm))) {
       bed.protect(name, field(setting, value));
       vm.own.put(setting, value);
+      vm.refusesDestinations = setting == TO ? isDefault(TO, value) : vm.refusesDestinations;
       vm.off = false;
     } else {
       assertThat(OpsBed.refusal(() -> bed.protect(name, field(setting, value)))).contains("usage");
@@ -251,7 +292,7 @@ final class PolicyModelTest {
                   setting,
                   isDefault(setting, value)
                       ? List.of()
-                      : List.of(setting == QUIESCE ? "yes" : value),
+                      : List.of(setting == QUIESCE ? new String[] {"yes"} : value.split(" ")),
                   own
                       ? SettingOrigin.VM
                       : isDefault(setting, value) ? SettingOrigin.DEFAULT : SettingOrigin.RULE));
