@@ -190,7 +190,7 @@ test("an edit adds a removable drive, which may be away", async ({ page }) => {
 
   // The mock reports a deletion that the server can plan only once the repository exists.
   await page.route("**/api/v1/host-protection", async (route) => {
-    if (!route.request().postDataJSON()?.dryRun || !route.request().postDataJSON().destKeep)
+    if (!route.request().postDataJSON()?.dryRun || !route.request().postDataJSON().to)
       return route.fallback();
     const web = {
       vm: "web",

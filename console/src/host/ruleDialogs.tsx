@@ -82,7 +82,7 @@ export function RunRuleDialog({ rule, rows, drives }: RunProps) {
         schedule is not changed.
         {values(rule, "direct").length === 0 &&
           rows.some((row) => connected(row).length === 0) &&
-          ` A VM without a connected destination fails, and gets only a snapshot for ${EXPIRY_DAYS} days.`}
+          ` The extra snapshots expire after ${EXPIRY_DAYS} days.`}
       </div>
       {rows.some((row) => connected(row).length > 0) && (
         <Note tone="warn">

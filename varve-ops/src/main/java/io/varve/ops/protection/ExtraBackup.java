@@ -30,6 +30,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
@@ -228,6 +229,10 @@ final class ExtraBackup {
       throw DirectUpkeep.unreachable(vm, all);
     }
     snapshot(vm, !values(policy, ProtectionSetting.QUIESCE).isEmpty());
+    if (all.isEmpty() && context.internals().mirrors().placement(vm) == DiskPlacement.MIRRORED) {
+      // Its mirrors are its backup.
+      return;
+    }
     throw ProtectionPlan.failure(
         "it got only a snapshot on this host, because "
             + (all.isEmpty() ? "it has no destination" : "none of its destinations is connected"),

@@ -165,7 +165,7 @@ final class RetentionEffects {
   }
 
   /// @param changes the policy is new to this repository, as far as this host knows
-  private void limitRepository(Destination to, Keep limit, boolean changes) {
+  private void limitRepository(Destination to, Keep limit, boolean changes) throws IOException {
     try {
       StoredBackups backups = StoredBackups.read(gate, to, limit);
       Keep retention = Objects.requireNonNull(backups.retention());
@@ -189,8 +189,15 @@ final class RetentionEffects {
     }
   }
 
-  private void uncounted(Destination to, Keep limit, String text) {
-    add(new RetentionEffect(to.toString(), limit.toString(), 0, null, null, text, 0, true));
+  private void uncounted(Destination to, Keep limit, String text) throws IOException {
+    Keep former = before.history().limit();
+    Keep seen = to.isRepository() ? gate.lastSeen(to) : null;
+    boolean extending =
+        former != null
+            && limit.covers(former)
+            && before.to().contains(to.toString())
+            && (seen == null || RetentionGate.either(seen, limit).equals(limit));
+    add(new RetentionEffect(to.toString(), limit.toString(), 0, null, null, text, 0, !extending));
   }
 
   /// A longer retention extends the schedule of a replica. That of its pool also applies to other

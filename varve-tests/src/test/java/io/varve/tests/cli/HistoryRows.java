@@ -89,7 +89,7 @@ final class HistoryRows {
 
   private static void fillChain(FindingBed bed) throws IOException {
     bed.protect("repo::store", "web");
-    bed.ok("vm protect web --keep 1h --dest-keep 24h");
+    bed.ok("vm protect web --keep 1h --dest-keep 24h --yes");
     bed.hide(bed.folder.resolve("store"));
     for (int value = 2; value <= 3; value++) {
       bed.write("p/web", value);

@@ -153,6 +153,7 @@ class SafeDefaultsIT {
   void backupNowFailsWithoutADestinationAndSoDoesTheStatus() throws IOException {
     vms.ok("pool create q " + bed.host.folder.resolve("q"));
     vms.define("web");
+    vms.ok("vm adopt %s --pool q".formatted(vms.address("web")));
     vms.ok("vm protect --all --keep 7d --pool q --libvirt " + daemon.uri());
 
     assertThat(vms.fails("backup now")).contains("it has no destination");
