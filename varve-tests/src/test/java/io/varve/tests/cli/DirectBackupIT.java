@@ -415,10 +415,10 @@ class DirectBackupIT {
     assertThat(vms.ok("vm protect web --exclude vdb")).doesNotContain("deleted");
     assertThat(bed.names("usb", "web")).hasSize(2);
     assertThat(bed.restored("usb", "web", first).getLast()).hasSize(2 * MIB);
-    vms.write("web");
+    vms.io("web", "write -P 1 0 4k");
     bed.night();
     assertThat(bed.names("usb", "web")).contains(first);
-    vms.write("web");
+    vms.io("web", "write -P 2 0 4k");
     bed.night();
     assertThat(bed.names("usb", "web")).hasSize(2).doesNotContain(first);
   }
@@ -497,11 +497,11 @@ class DirectBackupIT {
     assertThat(refusal).contains(fix);
     assertThat(vms.fails("status")).contains(fix);
     vms.ok(fix);
+    bed.night();
     if (to.equals("none")) {
       assertThat(vms.fails("status")).contains("it lacks what the rule for all domains has");
       vms.ok("vm protect web --to repo::usb");
     }
-    bed.night();
     assertThat(vms.problems()).isEmpty();
   }
 
