@@ -247,7 +247,7 @@ test("saves and removes the rule for all VMs", async () => {
   await expect(dialog.getByLabel("Pool for the mirrors")).toHaveValue("main");
   await dialog.getByLabel("History at the destinations").fill("30d");
   await dialog.getByLabel("Read only the changes").check();
-  await showPlan("Protects 1 VM now");
+  await showPlan("Protects 2 VMs now");
   await expect(plan()).toContainText(/keeps 30 daily/i);
   await expect(plan()).toContainText(/as tainted/);
   await expectAccessible();

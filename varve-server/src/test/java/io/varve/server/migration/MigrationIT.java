@@ -437,7 +437,7 @@ class MigrationIT {
     h1.varve().vms().add("f", "qmp:" + monitor("f1"));
     String memory = "unix:" + h3.sockets.resolve("f.memory");
 
-    PreparedMigration prepared = prepare("f");
+    PreparedMigration prepared = h1.call(MigrationOperations.PREPARE, new MigrateVm("f", "h2"));
     qemu("f2", "format=qcow2,file=" + prepared.files().get("p/f"), "-incoming", memory);
     FinishMigration finish = new FinishMigration("f", "qmp:" + monitor("f2"));
 

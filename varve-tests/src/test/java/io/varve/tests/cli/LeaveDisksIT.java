@@ -219,7 +219,7 @@ class LeaveDisksIT {
     assertThat(bed.files("late")).contains(bed.host.folder.resolve("late.qcow2"));
     bed.ok("status");
     bed.ok("vm protect late --off");
-    assertThat(bed.ok(all + " --keep 2d")).contains("late: has its own", "keep 2 daily");
+    assertThat(bed.ok(all + " --keep 2d --yes")).contains("late: has its own", "keep 2 daily");
     String snapshots = bed.ok("snapshot list -H other/web");
     bed.replace("web");
     for (int day = 0; day < 3; day++) {

@@ -107,7 +107,7 @@ class PolicyIT {
             "deletes history, or ends a destination:\n"
                 + "  vm web, repo::store: retention 1 deletes 1 of 2 backups");
     assertThat(bed.ok("backup list store -H").lines()).hasSize(2);
-    bed.host.cli.refused(2, command);
+    assertThat(bed.host.cli.run(command).code()).isEqualTo(2);
     bed.ok("vm protect web --dest-keep 1 --yes");
     assertThat(bed.ok("backup list store -H").lines()).hasSize(1);
   }
