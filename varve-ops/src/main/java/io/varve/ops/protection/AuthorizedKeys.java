@@ -25,8 +25,11 @@ final class AuthorizedKeys {
   static List<String> lines(OperationContext context, Destination to, boolean unused)
       throws IOException {
     String host = RepositoryAccess.environment(context).host().replaceAll("[^A-Za-z0-9.-]", "-");
-    String sender = unused ? " --sender " + (Names.isValid(host) ? host : "HOST") : "";
-    String line = "restrict,command=\"varve %s %s" + sender + "\" %s";
+    String sender = Names.isValid(host) ? host : "HOST";
+    String line =
+        unused
+            ? "restrict,command=\"varve %s %s --sender " + sender + "\" %s"
+            : "restrict,command=\"varve %s %s\" %s";
     return List.of(
         line.formatted("disk receive", to.name(), publicKey(context)),
         line.formatted("copy serve", to.name(), "PUBLIC-KEY-FOR-RESTORES"));
