@@ -175,8 +175,9 @@ final class BackupGroup {
       name = "now",
       description = {
         "Backs up all VMs of the rule for all domains now, whether or not they are due.",
-        "Each goes to all its destinations that are connected. A VM without any fails, but gets a"
-            + " snapshot for 7 days if it can have one. The schedules are not changed."
+        "Each goes to all its destinations that are connected. A VM without any gets a snapshot for"
+            + " 7 days if it can, and fails unless mirrors are its only backup. The schedules are"
+            + " not changed."
       },
       footerHeading = "%nExample:%n",
       footer = "  varve backup now")
