@@ -54,7 +54,7 @@ systemctl disable --now varve-upkeep.timer
 rm -r /etc/systemd/system/varve-upkeep.timer.d
 systemctl daemon-reload
 has '^! .*varve-upkeep.timer is not running' "$(varve status || true)"
-varve vm protect shop --keep 7d --to nas:main
+varve vm protect shop --keep 7d --to nas:main --yes
 [ "$(show varve-upkeep.timer UnitFileState) $(show varve-upkeep.timer ActiveState)" = 'enabled active' ]
 varve status
 systemctl stop varve-upkeep.timer varve-upkeep

@@ -71,7 +71,7 @@ final class Training {
           "vm restore repo::r/training --pool main --as restored",
           "pool create vault %s/vault",
           "vm protect training --keep 24h,7d --to vault",
-          "vm protect training --keep 24h,7d --to repo::r",
+          "vm protect training --keep 24h,7d --to repo::r --yes",
           "disk write main/training 0",
           "vm snapshot training@three",
           "upkeep",
