@@ -23,8 +23,24 @@ varve vm serve shop
 varve vm start shop
 has nbd "$(source_of)"
 varve vm snapshot shop@served --memory
+# No other process of QEMU's user gets the disk, or a snapshot that is not served by its name.
+intrude() {
+  setpriv --reuid=libvirt-qemu --regid=libvirt-qemu --clear-groups \
+    qemu-img info "nbd+unix:///$1?socket=/run/varve/nbd.sock" 2>&1
+}
+has 'belongs to another VM' "$(intrude fast/shop || true)"
+has 'belongs to another VM' "$(intrude shop@served || true)"
+qemu-img info 'nbd+unix:///shop@served?socket=/run/varve/nbd.sock'
+varve attach fast/shop@served
+intrude shop@served
+varve detach fast/shop@served
 varve snapshot files shop@served /etc/hosts --stdout | cmp - tree/etc/hosts
 virsh -q destroy shop
+has 'belongs to another VM' "$(intrude fast/shop || true)"
+virsh dumpxml shop | sed '/<uuid>/d; s|<name>shop<|<name>guest<|' >guest.xml
+# Another domain gets it only if its own definition names it.
+virsh -q create guest.xml
+virsh -q destroy guest
 varve vm serve shop --off
 varve attach fast/shop --vm shop --vhost
 virsh -q start shop

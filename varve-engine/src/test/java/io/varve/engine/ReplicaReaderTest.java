@@ -141,6 +141,20 @@ class ReplicaReaderTest {
   }
 
   @Test
+  void aHostKeepsItsReplicasWhenItsKeysGetItsName() {
+    change(fresh.withDisk("b", MIB), "b", 0, BLOCK, "unnamed");
+    new ReplicaLink(fresh, there).send("b");
+    ReplicaLink named =
+        new ReplicaLink(fresh, there).as(Internals.of(fresh.varve).replicas().senderName());
+
+    change(fresh, "b", 0, BLOCK, "named");
+    named.send("b");
+
+    assertThat(named.read(ReplicaReaderTest::names)).containsExactly("b");
+    assertThat(named.as("other").read(ReplicaReaderTest::names)).isEmpty();
+  }
+
+  @Test
   void aSenderGainsNoAccessByAddingToAReplicaOrCloningIt() {
     assertThatThrownBy(() -> new ReplicaLink(here, there).as("other").send("a"))
         .hasMessageContaining("another sender");

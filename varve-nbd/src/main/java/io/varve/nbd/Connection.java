@@ -120,6 +120,11 @@ final class Connection implements Runnable, DeviceClient {
   }
 
   @Override
+  public int user() throws IOException {
+    return PeerProcess.userOf(socket.socket());
+  }
+
+  @Override
   public void disconnect() {
     end();
   }

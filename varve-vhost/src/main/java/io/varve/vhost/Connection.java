@@ -137,6 +137,11 @@ final class Connection implements DeviceClient {
   }
 
   @Override
+  public int user() throws IOException {
+    return socket.peerUser();
+  }
+
+  @Override
   public void disconnect() {
     closing = true;
     poller.wake();

@@ -2,6 +2,8 @@
 package io.varve.api.recovery;
 
 import io.varve.api.Doc;
+import io.varve.api.Judged;
+import io.varve.api.Problem;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.OriginalImage;
 import java.time.Instant;
@@ -21,4 +23,17 @@ public record RestoredVm(
     @Doc("The snapshots and files that are left out because they are damaged.") List<String> lost,
     @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images,
     @Doc("The protection that a VM has got back, in words; null if that is unchanged.")
-        @Nullable String protection) {}
+        @Nullable String protection)
+    implements Judged {
+
+  @Override
+  public @Nullable Problem failedPart(Record request) {
+    return Judged.failedIf(
+        !lost.isEmpty()
+            && request instanceof RestoreVm asked
+            && !asked.allowDamage()
+            && !asked.dryRun(),
+        "VM '%s' is restored without these damaged snapshots: %s"
+            .formatted(name, String.join(", ", lost)));
+  }
+}

@@ -24,7 +24,10 @@ final class Downloads {
         // The shell has created the file with the user's umask.
         session.terminal().makeOutputPrivate();
       } catch (IOException e) {
-        session.note("warning: other users may read the output file: " + e.getMessage());
+        throw new UsageException(
+            "other users could read the output file, whose mode cannot be changed: "
+                + e.getMessage(),
+            "write to another file, or accept that with: | cat > FILE");
       }
       download.writeTo(session.terminal().out());
     }

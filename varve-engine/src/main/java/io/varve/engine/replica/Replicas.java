@@ -24,6 +24,9 @@ public interface Replicas extends Copies {
   /// Reads the snapshots of all disks in a pool of this home, to repair their replicas.
   ReplicaReader openOriginals(String pool);
 
+  /// The name of this host for the `--sender` of its ssh keys.
+  String senderName();
+
   /// Like [#serve], for what [#openOriginals] reads.
   void serveOriginals(String pool, InputStream in, OutputStream out);
 

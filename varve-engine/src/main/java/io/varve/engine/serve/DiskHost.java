@@ -2,6 +2,7 @@
 package io.varve.engine.serve;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.vm.DiskClient;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -63,6 +64,9 @@ public interface DiskHost {
   ///
   /// @param disk null for the mode of the pool
   void setIoMode(String pool, @Nullable String disk, IoMode mode);
+
+  /// The VMs of this host whose definitions name a served disk, and contain that text.
+  List<DiskClient> clients(String text);
 
   /// The attachment rows.
   Attachments attachments();

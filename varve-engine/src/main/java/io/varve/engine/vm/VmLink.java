@@ -71,6 +71,12 @@ public interface VmLink {
   /// Closes the connections that the driver keeps for reuse.
   default void closeIdle() {}
 
+  /// The VMs of this host whose definitions name a served disk, and contain that text. It waits for
+  /// no daemon, because a VM connects to its disks while it is being started.
+  default List<DiskClient> diskClients(String text) throws IOException {
+    return List.of();
+  }
+
   /// The files in the stored definitions of all VMs of the hypervisor that an address refers to.
   default List<DomainFile> definedFiles(String where) throws VmException {
     return List.of();

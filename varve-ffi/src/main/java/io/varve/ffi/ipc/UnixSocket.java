@@ -110,12 +110,22 @@ public final class UnixSocket extends Descriptor {
 
   /// The ID of the peer's process, or 0 if it is in another PID namespace.
   public long peerProcess() throws SystemCallException {
+    return peerCredential(0);
+  }
+
+  /// The ID of the peer's user.
+  public int peerUser() throws SystemCallException {
+    return peerCredential(Integer.BYTES);
+  }
+
+  /// @param offset in `struct ucred`
+  private int peerCredential(int offset) throws SystemCallException {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment credentials = arena.allocate(UCRED_BYTES, Integer.BYTES);
       long length = arena.allocateFrom(JAVA_INT, UCRED_BYTES).address();
       checked(
           "getsockopt", IpcCalls.getsockopt(number(), SO_PEERCRED, credentials.address(), length));
-      return credentials.get(JAVA_INT, 0);
+      return credentials.get(JAVA_INT, offset);
     }
   }
 

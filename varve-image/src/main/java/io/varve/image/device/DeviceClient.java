@@ -12,6 +12,11 @@ public interface DeviceClient {
   /// The ID of the client's process, or 0 if it is remote or in another PID namespace.
   long process() throws IOException;
 
+  /// The ID of the client's user, or -1 if it is remote.
+  default int user() throws IOException {
+    return -1;
+  }
+
   /// Closes the connection without waiting. The front end releases the device when the requests in
   /// flight have returned.
   void disconnect();

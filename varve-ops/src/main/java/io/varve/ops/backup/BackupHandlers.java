@@ -138,7 +138,9 @@ public final class BackupHandlers {
     }
     warnings.addAll(transfers.warnings());
     return new CreatedBackups(
-        backups.stream().map(BackupHandlers::of).toList(), transfers.failed(), warnings);
+        backups.stream().map(BackupHandlers::of).toList(),
+        CopyHandlers.withUncovered(transfers, request.what(), context).failed(),
+        warnings);
   }
 
   private static @Nullable String checkedKeep(@Nullable String keep) {

@@ -111,12 +111,14 @@ final class RepositoryHandlers {
               .formatted(settings.location(), lockedUntil),
           "add `lock` with the period, such as 30d; or `lock` none, to leave new backups unlocked");
     }
+    if (known == null) {
+      refuseSecondName(home, added.entry());
+    }
     if (known != null && !known.id().equals(added.entry().id())) {
       home.inventory(added.entry()).keepRulesOf(home.inventory(known));
       home.remove(known);
     }
     home.put(added.entry());
-    warnOfSecondName(home, added.entry(), context);
     try (Repository repository = RepositoryAccess.open(context, added.entry())) {
       repository.recordKeys(known == null || !known.id().equals(added.entry().id()));
     }
@@ -137,8 +139,8 @@ final class RepositoryHandlers {
   }
 
   /// A drive that was not swapped would otherwise pass for two destinations.
-  private static void warnOfSecondName(
-      Repositories home, Repositories.Entry added, OperationContext context) throws IOException {
+  private static void refuseSecondName(Repositories home, Repositories.Entry added)
+      throws IOException {
     for (String name : added.settings().s3() == null ? home.names() : List.<String>of()) {
       Repositories.Entry other;
       try {
@@ -147,12 +149,14 @@ final class RepositoryHandlers {
         // The checks report a damaged record, which no backup can use.
         continue;
       }
-      if (!name.equals(added.name())
-          && other.id().equals(added.id())
+      if (other.id().equals(added.id())
           && other.settings().location().equals(added.settings().location())) {
-        context.warn(
-            "'%s' is only another name for repository '%s', so both are one copy. For a further drive, run 'varve repo remove %s', mount that drive, and add it"
-                .formatted(added.name(), name, added.name()));
+        throw new AlreadyExistsException(
+            ProblemCode.REPOSITORY_EXISTS,
+            "%s is already added as repository '%s'".formatted(added.settings().location(), name),
+            "For a further drive, mount it there first. To rename the repository, remove it first:"
+                + " varve repo remove "
+                + name);
       }
     }
   }

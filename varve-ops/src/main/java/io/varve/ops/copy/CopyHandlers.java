@@ -16,13 +16,16 @@ import io.varve.api.copy.UnreadablePool;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Handlers;
@@ -30,6 +33,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.machine.LibvirtWarnings;
+import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryTarget;
@@ -48,7 +52,9 @@ public final class CopyHandlers {
 
   public static void register(Handlers handlers) {
     handlers.add(CopyOperations.LIST, CopyHandlers::list);
-    handlers.add(CopyOperations.SEND, CopyHandlers::send);
+    handlers.add(
+        CopyOperations.SEND,
+        (request, context) -> withUncovered(send(request, context), request.what(), context));
     handlers.add(CopyOperations.VERIFY, (q, context) -> new ReplicaVerification(q, context).run());
     handlers.add(CopyOperations.FORGET, CopyHandlers::forget);
     handlers.add(CopyOperations.ACCEPT_LOSS, DestinationLosses::accept);
@@ -244,5 +250,25 @@ public final class CopyHandlers {
       copies.forget(DiskAddress.parseDisk(disk), to);
     }
     return new ForgottenReplicas(request.what(), to);
+  }
+
+  /// Adds a failure for each disk of a VM that is in no pool, and was not excluded.
+  public static Transfers withUncovered(
+      Transfers transfers, String what, OperationContext context) {
+    String vm = ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, what).orElse(null);
+    if (vm == null) {
+      return transfers;
+    }
+    VmView view = context.internals().rollbacks().inspect(vm);
+    List<FailedTransfer> failed = new ArrayList<>(transfers.failed());
+    for (String device : UncoveredDisks.notExcluded(view)) {
+      failed.add(
+          new FailedTransfer(
+              what,
+              ProblemCode.DISK_UNCOVERED.name(),
+              UncoveredDisks.problem(device),
+              UncoveredDisks.cure("varve vm protect " + ShellWord.of(vm), view, List.of(device))));
+    }
+    return new Transfers(transfers.copies(), failed, transfers.warnings());
   }
 }

@@ -2,9 +2,7 @@
 package io.varve.ops.protection;
 
 import io.varve.engine.replica.Destination;
-import io.varve.engine.text.Names;
 import io.varve.ops.OperationContext;
-import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,19 +15,13 @@ final class AuthorizedKeys {
   private AuthorizedKeys() {}
 
   /// The first lets this host send. The second is for restores, with a key that is kept elsewhere.
-  /// They use the spellings that the manual shows for ssh keys.
-  ///
-  /// @param unused no key of this host works there yet. Then they name a `--sender`, so that hosts
-  ///   cannot read each other's replicas. Otherwise the first transfer may lack that name, and a
-  ///   key with it could not read that replica
-  static List<String> lines(OperationContext context, Destination to, boolean unused)
-      throws IOException {
-    String host = RepositoryAccess.environment(context).host().replaceAll("[^A-Za-z0-9.-]", "-");
-    String sender = Names.isValid(host) ? host : "HOST";
+  /// They use the spellings that the manual shows for ssh keys. Their `--sender` keeps hosts from
+  /// reading each other's replicas.
+  static List<String> lines(OperationContext context, Destination to) throws IOException {
     String line =
-        unused
-            ? "restrict,command=\"varve %s %s --sender " + sender + "\" %s"
-            : "restrict,command=\"varve %s %s\" %s";
+        "restrict,command=\"varve %s %s --sender "
+            + context.internals().replicas().senderName()
+            + "\" %s";
     return List.of(
         line.formatted("disk receive", to.name(), publicKey(context)),
         line.formatted("copy serve", to.name(), "PUBLIC-KEY-FOR-RESTORES"));

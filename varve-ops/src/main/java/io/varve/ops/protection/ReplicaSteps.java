@@ -169,7 +169,7 @@ record ReplicaSteps(
     if (isAway(to)) {
       return;
     }
-    List<String> keys = to.isLocalPool() ? List.of() : AuthorizedKeys.lines(context, to, false);
+    List<String> keys = to.isLocalPool() ? List.of() : AuthorizedKeys.lines(context, to);
     try {
       PeerLink.Connected connected =
           PeerLink.toReceiver(context, context.varve().copies(), to, true);
@@ -190,8 +190,7 @@ record ReplicaSteps(
               "cannot %s to %s: %s".formatted(CopyKind.at(to.toString()).verb(), to, e.reason()),
               ("Connect once with ssh to accept the host key, check that the pool exists there, and"
                       + " add these lines to ~/.ssh/authorized_keys of %s:%n%s")
-                  .formatted(
-                      remote.host(), String.join("\n", AuthorizedKeys.lines(context, to, true)))),
+                  .formatted(remote.host(), String.join("\n", keys))),
           e);
     }
   }

@@ -2,6 +2,8 @@
 package io.varve.ops.seed;
 
 import io.varve.api.ApiException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -16,7 +18,7 @@ import org.yaml.snakeyaml.nodes.MappingNode;
 import org.yaml.snakeyaml.nodes.Node;
 
 /// Plans the changes to a guest's settings that let a clone read its seed and get a network. What
-/// it cannot correct becomes a warning.
+/// it cannot correct is refused, or becomes a warning if the guest may not use that setting.
 final class GuestEdits {
   static final String CLOUD_INIT_DISABLED = "/etc/cloud/cloud-init.disabled";
 
@@ -83,9 +85,9 @@ final class GuestEdits {
       sshd(path, text);
     } else if (path.equals("/etc/default/grub")) {
       if (cloudInit && find("^GRUB_CMDLINE.*(\\bds=(?!nocloud[\"' ])|cloud-init=disabled)", text)) {
-        warnings.accept(
-            "the kernel command line in the guest's %s overrides the seed; remove ds= or cloud-init= in the template"
-                .formatted(path));
+        throw refusal(
+            "the kernel command line in the guest's %s overrides the seed".formatted(path),
+            "Remove ds= or cloud-init=");
       }
     } else if (!path.startsWith("/etc/cloud/")) {
       network(path, text);
@@ -100,8 +102,10 @@ final class GuestEdits {
     if (rootLogin == null && setting.find()) {
       rootLogin = setting.group(1);
       if (seeds.hasKeys() && !seeds.needsCloudInit() && rootLogin.matches("(?i)no|forced.*")) {
-        warnings.accept(
-            "the SSH keys are for root, whose login the guest's %s forbids".formatted(path));
+        throw refusal(
+            "the SSH keys are for root, whose login the guest's %s forbids".formatted(path),
+            "Give the keys to another user with `userData`, or set 'PermitRootLogin"
+                + " prohibit-password'");
       }
     }
   }
@@ -118,9 +122,10 @@ final class GuestEdits {
     if (Stream.of("seedfrom", "meta-data").anyMatch(noCloud::containsKey)
         || (noCloud.containsKey("fs_label")
             && !YamlText.text(noCloud.get("fs_label")).equalsIgnoreCase("cidata"))) {
-      warnings.accept(
-          "the guest's %s names another seed, so cloud-init may ignore that of the clone"
-              .formatted(path));
+      throw refusal(
+          "the guest's %s names another seed, which would override that of the clone"
+              .formatted(path),
+          "Remove its datasource");
     }
     // The guest's own network configuration takes precedence over the seed's.
     if (root != null
@@ -174,7 +179,8 @@ final class GuestEdits {
       changed |= matchByName(card.getKey(), card.getValue(), cards.size() == 1);
     }
     if (fixed && seeds.setsNetwork() && !path.endsWith("/50-cloud-init.yaml")) {
-      warnings.accept("the clones also keep the static addresses in the guest's " + path);
+      throw refusal(
+          "the clones would also keep the static addresses in the guest's " + path, "Remove them");
     }
     return root != null && changed ? YamlText.write(root) : text;
   }
@@ -212,5 +218,12 @@ final class GuestEdits {
 
   private static boolean find(String line, String text) {
     return Pattern.compile(line, Pattern.MULTILINE).matcher(text).find();
+  }
+
+  private static RefusedException refusal(String problem, String change) {
+    return new RefusedException(
+        ProblemCode.VM_REFUSED,
+        problem,
+        change + " in the template, and take a new snapshot of it.");
   }
 }

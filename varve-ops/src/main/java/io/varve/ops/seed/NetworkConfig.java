@@ -92,27 +92,24 @@ final class NetworkConfig {
     }
   }
 
-  /// Refuses or warns of what makes clones unreachable, or gives them the same address.
+  /// Refuses what gives several clones one address, or cannot apply to any.
   void check(int clones, Consumer<String> warnings) {
-    if (matchesMac || setsMac) {
-      String problem =
-          matchesMac
-              ? WHAT + " selects an interface by its MAC address, but each clone gets a new one"
-              : WHAT + " sets a fixed MAC address, which only one VM can have";
-      String cure =
-          matchesMac
-              ? "Select it by its name instead, such as enp1s0 or, in format 2, match: {name:"
-                  + " 'e*'}."
-              : "Remove that address.";
-      if (clones > 1) {
-        throw ApiException.usage(problem, cure);
-      }
-      warnings.accept(problem + ". " + cure);
+    if (matchesMac) {
+      throw ApiException.usage(
+          WHAT + " selects an interface by its MAC address, but each clone gets a new one",
+          "Select it by its name instead, such as enp1s0 or, in format 2, match: {name: 'e*'}.");
+    }
+    if (clones > 1 && setsMac) {
+      throw ApiException.usage(
+          WHAT + " sets a fixed MAC address, which only one VM can have", "Remove that address.");
+    }
+    if (clones > 1 && !addresses.stream().allMatch(PROBE::equals)) {
+      throw ApiException.usage(
+          WHAT + " has a fixed address, so the clones' addresses would collide",
+          "Write ${address} there and add `firstAddress`, or create one clone at a time.");
     }
     if (!dynamic && addresses.isEmpty()) {
       warnings.accept(WHAT + " has neither DHCP nor an address, so the clones may be unreachable");
-    } else if (clones > 1 && !addresses.stream().allMatch(PROBE::equals)) {
-      warnings.accept(WHAT + " has a fixed address, so the clones' addresses collide");
     }
   }
 
@@ -123,7 +120,7 @@ final class NetworkConfig {
 
   /// False if the guest keeps the original's network settings.
   boolean takesEffect() {
-    return !disabled && !matchesMac;
+    return !disabled;
   }
 
   String expand(String hostName, String address) {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.seed;
 
+import io.varve.api.ApiException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Finds SSH keys that allow no login. cloud-init gives the keys of the meta-data and of the
+/// Refuses SSH keys that allow no login. cloud-init gives the keys of the meta-data and of the
 /// top-level `ssh_authorized_keys` to the default user, and to root if `disable_root` is false.
 final class SeedLogins {
   private static final String KEYS = "ssh_authorized_keys";
@@ -16,19 +16,20 @@ final class SeedLogins {
   private SeedLogins() {}
 
   /// @param given the keys in the meta-data
-  static void check(UserData userData, List<String> given, Consumer<String> warnings) {
+  static void check(UserData userData, List<String> given) {
     Map<?, ?> config = userData.config();
     List<String> common = strings(config.get(KEYS));
     List<String> personal = users(config).stream().flatMap(user -> keysOf(user).stream()).toList();
     if (config.containsKey("ssh-authorized-keys") || config.get(KEYS) instanceof String) {
-      warnings.accept(
-          "cloud-init ignores the SSH keys in the user data; write them as a list below " + KEYS);
+      throw ApiException.usage(
+          "cloud-init would ignore the SSH keys in the user data",
+          "Write them as a list below " + KEYS + ".");
     }
     if (Stream.concat(common.stream(), personal.stream())
         .anyMatch(key -> !key.contains(UserData.UNKNOWN) && SeedText.blobOf(key).isEmpty())) {
-      warnings.accept(
-          "an SSH key in the user data is cut off or is not a public key, so it allows no login;"
-              + " put each key on one line");
+      throw ApiException.usage(
+          "an SSH key in the user data is cut off or is not a public key, so it allows no login",
+          "Put each key on one line.");
     }
     if (!userData.isComplete()) {
       return;
@@ -37,14 +38,15 @@ final class SeedLogins {
     List<String> unused = without(given, personal);
     if (YamlText.isTurnedOff(config, "allow_public_ssh_keys")
         && !without(unused, common).isEmpty()) {
-      warnings.accept(
-          "the user data turns off 'allow_public_ssh_keys', so the given SSH keys allow no login");
+      throw ApiException.usage(
+          "the user data turns off 'allow_public_ssh_keys', so the given SSH keys allow no login",
+          "Remove that setting, or omit `sshKeys`.");
     } else if (!(unused.isEmpty() && without(common, personal).isEmpty())
         && !hasDefaultUser(config)
         && !YamlText.isTurnedOff(config, "disable_root")) {
-      warnings.accept(
-          "the SSH keys are for the default user, which 'users' in the user data does not list; add"
-              + " '- default' there, or they allow no login");
+      throw ApiException.usage(
+          "the SSH keys are for the default user, which 'users' in the user data does not list",
+          "Add '- default' there, or list the keys below one of its users.");
     }
   }
 

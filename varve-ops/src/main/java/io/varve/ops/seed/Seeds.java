@@ -81,7 +81,7 @@ public final class Seeds {
     checkNames(request.continueSeries() || Objects.requireNonNullElse(request.count(), 1) > 1);
     findOverrides(request.sysprep(), warnings);
     checkNetwork(warnings);
-    SeedLogins.check(userData, keys, warnings);
+    SeedLogins.check(userData, keys);
   }
 
   private void findOverrides(boolean sysprep, Consumer<String> warnings) {
@@ -90,9 +90,10 @@ public final class Seeds {
           "${name} and ${address} are replaced only in the network configuration, not in the user"
               + " data");
     }
-    if (userData.config().containsKey("network")) {
-      warnings.accept(
-          "cloud-init ignores 'network' in the user data; give it as the network configuration");
+    if (network == null && userData.config().containsKey("network")) {
+      throw ApiException.usage(
+          "cloud-init ignores 'network' in the user data",
+          "Give it as `networkConfig`, or remove it.");
     }
     for (IdentityOverride each : IdentityOverride.values()) {
       Optional<String> key =

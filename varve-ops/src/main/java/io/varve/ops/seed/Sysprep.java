@@ -121,8 +121,15 @@ public final class Sysprep implements VmTemplates.Preparation {
             "the guest has no cloud-init to read the user data or the network configuration",
             "Install cloud-init in the template, or omit both.");
       }
-      if (seeds.hasKeys() && !guest.isFile("/usr/sbin/sshd")) {
-        context.warn("the guest has no SSH server, so the SSH keys allow no login");
+      // User data may install a server.
+      if (seeds.hasKeys()
+          && !seeds.needsCloudInit()
+          && !guest.isFile("/usr/sbin/sshd")
+          && !guest.isFile("/usr/sbin/dropbear")) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "the guest has no SSH server, so the SSH keys would allow no login",
+            "Install one in the template, or omit `sshKeys`.");
       }
       boolean runs =
           seeds.needsCloudInit() || (installed && !guest.isFile(GuestEdits.CLOUD_INIT_DISABLED));

@@ -197,6 +197,8 @@ class DamagedReplicaTest {
     rot("second");
     RestoredVm restored = restore(null);
     assertThat(restored.lost()).containsExactly("shop@second");
+    assertThat(restored.failedPart(RestoreVm.of("usb/shop").build()).detail())
+        .contains("shop@second");
     assertThat(restored.snapshots()).containsExactly("first");
     assertThat(restoredBlock(0)).containsOnly(7);
   }

@@ -2,8 +2,10 @@
 package io.varve.ops.seed;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.vm.CloneVm;
+import io.varve.engine.RefusedException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -75,12 +77,6 @@ class GuestEditsTest {
             netplan("lan: {match: {macaddress: MAC}}, wan: {}"),
             "/etc/systemd/network/a.link",
             "[Match]\nMACAddress=" + MAC,
-            "/etc/default/grub",
-            "GRUB_CMDLINE_LINUX=\"cloud-init=disabled\"",
-            "/etc/ssh/sshd_config",
-            "PermitRootLogin no",
-            CLOUD + "a.cfg",
-            "datasource: {NoCloud: {seedfrom: /a}}",
             CLOUD + "b.cfg",
             "a: [");
     GuestEdits edits = edits(true, null);
@@ -89,6 +85,27 @@ class GuestEditsTest {
       assertThat(warnings).singleElement().asString().contains(file.getKey());
       warnings.clear();
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "/etc/default/grub, GRUB_CMDLINE_LINUX=\"cloud-init=disabled\"",
+    "/etc/ssh/sshd_config, PermitRootLogin no",
+    CLOUD + "a.cfg, datasource: {NoCloud: {seedfrom: /a}}"
+  })
+  void refusesAGuestThatDefeatsTheSeed(String path, String text) {
+    assertThatThrownBy(() -> edits(true, null).add(path, text))
+        .isInstanceOf(RefusedException.class)
+        .hasMessageContaining(path);
+  }
+
+  @Test
+  void refusesStaticAddressesThatWouldStayBesideTheNewOnes() {
+    GuestEdits edits = edits(true, "version: 2\nethernets: {ens3: {dhcp4: true}}");
+
+    assertThatThrownBy(
+            () -> edits.add("/etc/netplan/a.yaml", netplan("a: {addresses: [10.0.0.1/24]}")))
+        .hasMessageContaining("static addresses");
   }
 
   @Test

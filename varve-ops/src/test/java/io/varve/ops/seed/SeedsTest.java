@@ -148,12 +148,25 @@ class SeedsTest {
 
   @Test
   void warnsOfSettingsThatAllClonesWouldShare() {
-    seeds(
-        "#cloud-config\nhostname: a\npreserve_hostname: false\n", null, card("10.0.0.1/24"), null);
-    assertThat(warnings)
-        .satisfiesExactly(
-            first -> assertThat(first).contains("host names"),
-            second -> assertThat(second).contains("collide"));
+    seeds("#cloud-config\nhostname: a\npreserve_hostname: false\n", null, null, null);
+
+    assertThat(warnings).singleElement().asString().contains("host names");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'users: [{name: ann}]\nruncmd: [rm default]', default user",
+    "'users: [default]\nusers: [ann]', default user",
+    "'# no default user\nusers:\n- name: ann', default user",
+    "allow_public_ssh_keys: false, allow no login",
+    "'ssh_authorized_keys:\n- ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAA\n  AAAA', cut off",
+    "ssh_authorized_keys: a, would ignore",
+    "network: {version: 2}, ignores"
+  })
+  void refusesUserDataThatLeavesTheClonesUnreachable(String userData, String reason) {
+    assertThatThrownBy(() -> seeds(userData, KEY, null, null))
+        .isInstanceOf(ApiException.class)
+        .hasMessageContaining(reason);
   }
 
   @Test
@@ -172,13 +185,7 @@ class SeedsTest {
     "'{a: b, hostname: c}', host names",
     "'a: &a {hostname: b}\n<<: *a', host names",
     "'write_files: [{path: /etc/machine-id, content: a}]', machine IDs",
-    "'users: [{name: ann}]\nruncmd: [rm default]', default user",
-    "'users: [default]\nusers: [ann]', default user",
-    "allow_public_ssh_keys: false, allow no login",
-    "'ssh_authorized_keys:\n- ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAA\n  AAAA', cut off",
-    "network: {version: 2}, ignores",
-    "'#include\nfile:///a', cannot check",
-    "'# no default user\nusers:\n- name: ann', default user"
+    "'#include\nfile:///a', cannot check"
   })
   void warnsOfOtherSpellingsThatDefeatTheSeed(String userData, String warning) {
     seeds(userData, KEY, null, null);
@@ -232,8 +239,9 @@ class SeedsTest {
   void mergesTheDecodedPartsOfAMimeArchive() throws IOException {
     seeds(mime("users: [ann]\nmerge_how: list(append)+dict(recurse_array)"), KEY, null, null);
     assertThat(warnings).isEmpty();
-    assertThat(seeds(mime("users: [ann]\nhostname: a"), KEY, null, null).setsHostName()).isFalse();
-    assertThat(warnings).hasSize(2).anyMatch(each -> each.contains("default user"));
+    assertThat(seeds(mime("hostname: a"), KEY, null, null).setsHostName()).isFalse();
+    assertThatThrownBy(() -> seeds(mime("users: [ann]"), KEY, null, null))
+        .hasMessageContaining("default user");
     assertThatThrownBy(() -> seeds(mime("a: ["), null, null, null)).hasMessageContaining("part 2");
   }
 
@@ -266,7 +274,7 @@ class SeedsTest {
     assertThatThrownBy(
             () -> seeds(null, null, card("10.0.0.1/24") + " # ${address}", "10.0.0.1/24"))
         .hasMessageContaining("need each other");
-    seeds(null, null, "# dhcp4: true\n" + card("10.0.0.1/24"), null);
-    assertThat(warnings).singleElement().asString().contains("collide");
+    assertThatThrownBy(() -> seeds(null, null, "# dhcp4: true\n" + card("10.0.0.1/24"), null))
+        .hasMessageContaining("collide");
   }
 }

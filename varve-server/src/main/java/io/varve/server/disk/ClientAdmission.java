@@ -15,6 +15,7 @@ import io.varve.engine.shared.Migration;
 import io.varve.engine.view.Internals;
 import io.varve.image.device.DeviceClient;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// | the disk's rows | result |
 /// |---|---|
+/// | any, if [VmIsolation] refuses the client | refused |
 /// | revoked for this process, and its writes were lost | a [FailingDevice] |
 /// | revoked for this process | refused, until `attach` finds the disk unchanged |
 /// | reverted, and its guest is not reset yet | a [FailingDevice] |
@@ -37,6 +39,7 @@ final class ClientAdmission {
   private final ExportConfig config;
   private final OpenDiskTable table;
   private final IncomingDisks incoming;
+  private final VmIsolation isolation;
 
   /// Connections that have a [FailingDevice] until their guest is reset.
   private final Set<Waiting> waiting = ConcurrentHashMap.newKeySet();
@@ -44,13 +47,15 @@ final class ClientAdmission {
   /// @param lease distinguishes two uses by one connection
   private record Waiting(String key, DeviceClient client, Object lease) {}
 
-  ClientAdmission(Varve varve, ExportConfig config, OpenDiskTable table, IncomingDisks incoming) {
+  ClientAdmission(
+      Varve varve, ExportConfig config, OpenDiskTable table, IncomingDisks incoming, Path socket) {
     this.varve = varve;
     this.host = Internals.of(varve).diskHost();
     this.attachments = host.attachments();
     this.config = config;
     this.table = table;
     this.incoming = incoming;
+    this.isolation = new VmIsolation(host, config, socket);
   }
 
   /// See [DiskService#connect].
@@ -63,6 +68,7 @@ final class ClientAdmission {
           "disk '" + export + "' is not served",
           "Attach it: varve attach " + export);
     }
+    isolation.require(known.address(), client);
     ClientProcess process =
         name.snapshot() == null ? ClientProcess.of(client.process()) : ClientProcess.UNKNOWN;
     try {

@@ -99,7 +99,7 @@ public final class DiskService implements ServerEndpoint {
             host, Internals.of(varve).migrations(), settings.address, settings.clock, log);
     this.incoming = new IncomingDisks(varve, table, log);
     this.outgoing = new OutgoingDisks(varve, table, log);
-    this.admission = new ClientAdmission(varve, config, table, incoming);
+    this.admission = new ClientAdmission(varve, config, table, incoming, settings.socket);
     this.reverts = new GuestReverts(host, guests, table, admission, paused, settings.socket);
     this.monitor =
         new AttachmentMonitor(

@@ -2,6 +2,7 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.Comparison;
+import io.varve.engine.vm.DiskClient;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
@@ -329,6 +330,11 @@ public final class LibvirtLink implements VmLink {
   public String beside(String where, String name) {
     int hash = where.indexOf('#');
     return where.substring(0, hash + 1) + name;
+  }
+
+  @Override
+  public List<DiskClient> diskClients(String text) throws IOException {
+    return DefinitionFiles.SYSTEM.diskClients(text);
   }
 
   @Override

@@ -8,6 +8,7 @@ import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.vm.Comparison;
+import io.varve.engine.vm.DiskClient;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
@@ -74,6 +75,11 @@ public final class VmConnector {
     return VmLinks.storesDefinitions(address)
         ? VmLinks.of(address).defaultConnection(environment)
         : Optional.empty();
+  }
+
+  /// See [io.varve.engine.vm.VmLink#diskClients].
+  public static List<DiskClient> diskClients(String text) throws IOException {
+    return VmLinks.diskClients(text);
   }
 
   /// See [io.varve.engine.vm.VmLink#definedFiles].

@@ -3,11 +3,14 @@ package io.varve.engine.internal.access.machine;
 
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.vm.DiskClient;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -96,6 +99,15 @@ final class VmLinks {
     return Found.BY_SCHEME.values().stream()
         .flatMap(link -> link.addressesOf(process).stream())
         .toList();
+  }
+
+  /// See [VmLink#diskClients].
+  static List<DiskClient> diskClients(String text) throws IOException {
+    List<DiskClient> clients = new ArrayList<>();
+    for (VmLink link : Found.BY_SCHEME.values()) {
+      clients.addAll(link.diskClients(text));
+    }
+    return clients;
   }
 
   /// The address of another VM on the same hypervisor.

@@ -13,6 +13,7 @@ import io.varve.engine.internal.protection.replication.source.FollowedSources;
 import io.varve.engine.internal.protection.replication.source.ReplicationState;
 import io.varve.engine.internal.protection.replication.source.SourceHistory;
 import io.varve.engine.internal.protection.schedule.EngineServices;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.internal.store.lifecycle.FollowerRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.pool.EngineCall;
@@ -133,6 +134,12 @@ public final class CopiesImpl implements Replicas {
   public ReplicaReader openOriginals(String pool) {
     return Problems.guard(
         () -> LocalReader.ofPool(dependencies, dependencies.resolver().pool(pool)));
+  }
+
+  @Override
+  public String senderName() {
+    return Problems.guard(
+        () -> LocalHost.senderName(LocalHost.of(dependencies.context().config().home()).name()));
   }
 
   @Override

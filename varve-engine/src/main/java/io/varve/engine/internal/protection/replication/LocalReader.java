@@ -165,7 +165,7 @@ final class LocalReader implements ReplicaReader {
     List<Source> found = new ArrayList<>();
     for (DiskRow disk : dependencies.context().read(tx -> tx.disksOfPool(poolDir.row().id()))) {
       ReplicaRow row = dependencies.context().read(tx -> ReplicaRow.of(tx, disk)).orElse(null);
-      if (sender == null || (row != null && sender.equals(row.sender()))) {
+      if (sender == null || (row != null && row.isReadableBy(sender))) {
         found.add(new Source(disk.name(), new ResolvedDisk(poolDir, disk), row, Scope.RECEIVED));
       }
     }

@@ -336,7 +336,7 @@ final class Receiver {
     String vm = line.raw(4).isEmpty() ? null : line.name(4);
     succession.confirm(replica, source, line);
     assign(replica, vm, line.idOrNull(5));
-    boolean moved = pool.moveHead(replica, target, source);
+    boolean moved = pool.moveHead(replica, target, source, Succession.host(line, 7));
     requireLayers(replica, target);
     if (vm != null) {
       requireStateFiles(replica, target);

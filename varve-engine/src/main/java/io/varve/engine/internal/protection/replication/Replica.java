@@ -98,7 +98,7 @@ final class Replica {
     if (row == null && received.values().stream().noneMatch(this::owns)) {
       throw foreign("is not a replica");
     }
-    if (row != null && row.sender() != null && !row.sender().equals(sender)) {
+    if (row != null && !row.isWritableBy(sender)) {
       throw foreign("is the replica of another sender");
     }
     SourceId recorded = source();

@@ -119,14 +119,23 @@ record ReplicaPool(
 
   /// Records the snapshot that the source is on, and moves the replica there.
   ///
+  /// @param host the name that the sender gives. It may read a replica that it has just created
   /// @return false if the replica has local changes and stays as it is
-  boolean moveHead(Replica replica, SnapshotRow target, SourceId source) {
+  boolean moveHead(Replica replica, SnapshotRow target, SourceId source, String host) {
+    // A clone shows the data of its original, which may be that of another host.
+    boolean created =
+        sender == null
+            && replica.rowOrEmpty().base() == null
+            && replica.received().values().stream().allMatch(replica::owns);
     parts
         .context()
         .write(tx -> {
           Succession.requireSource(tx, replica, source);
           ReplicaRow.update(
-              tx, replica.disk(), row -> row.withSource(source).withBase(target.id()));
+              tx,
+              replica.disk(),
+              row ->
+                  (created ? row.withCreator(host) : row).withSource(source).withBase(target.id()));
         });
     return replica.moveTo(target);
   }

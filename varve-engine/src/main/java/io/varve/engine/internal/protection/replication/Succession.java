@@ -51,7 +51,7 @@ final class Succession {
             .filter(disk -> pool.only() == null || disk.name().equals(pool.only()))
             .flatMap(disk ->
                 ReplicaRow.of(tx, disk).stream()
-                    .filter(row -> row.sender() == null || row.sender().equals(pool.sender()))
+                    .filter(row -> row.isWritableBy(pool.sender()))
                     .map(row -> new Stored(disk.name(), row, SuccessionRow.of(tx, disk))))
             .toList());
   }
@@ -144,7 +144,7 @@ final class Succession {
             + " 'varve vm restore --failback'.");
   }
 
-  private static String host(Words line, int at) {
+  static String host(Words line, int at) {
     if (line.raw(at).length() > MAX_HOST) {
       throw line.invalid();
     }

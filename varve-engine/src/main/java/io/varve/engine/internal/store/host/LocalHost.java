@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.host;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.engine.text.Names;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -41,6 +42,12 @@ public record LocalHost(UUID id, String name, UUID bootId) {
     String name = read(HOST_NAME);
     String machine = Files.exists(MACHINE_ID) ? read(MACHINE_ID) : "";
     return new LocalHost(derive(machine, name), name, UUID.fromString(boot));
+  }
+
+  /// The name that a host has in the commands of its ssh keys on a backup host.
+  public static String senderName(String host) {
+    String name = host.replaceAll("[^A-Za-z0-9.-]", "-");
+    return Names.isValid(name) ? name : "HOST";
   }
 
   /// The cluster of which the host that uses `home` is a member, or null.

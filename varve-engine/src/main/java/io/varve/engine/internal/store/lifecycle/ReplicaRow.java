@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.lifecycle;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.internal.store.row.RowType;
 import java.util.Objects;
 import java.util.Optional;
@@ -14,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param source null if the sender did not identify itself
 /// @param base the snapshot that the replica was last moved to, which retention keeps
-/// @param sender the name under which it was created, from the ssh key's command; null for none
+/// @param sender the name under which it was created, from the ssh key's command; null for none. If
+///   that had no name, it is [#UNVERIFIED] and the name that the creating host gave
 /// @param vm the name of the source disk's VM; null for none
 /// @param vmId the permanent id of that VM; null if the sender did not give it
 /// @param settings see [io.varve.engine.replica.Replicas.Settings]; null if none were sent
@@ -26,6 +28,9 @@ public record ReplicaRow(
     @Nullable String vm,
     @Nullable UUID vmId,
     @Nullable String settings) {
+  /// No valid name starts with it.
+  private static final String UNVERIFIED = "?";
+
   public static final RowType<ReplicaRow> ROWS =
       RowType.<ReplicaRow>of(
               "replica",
@@ -63,6 +68,21 @@ public record ReplicaRow(
   /// Creates or updates the row of a disk.
   public static void update(CatalogTx tx, DiskRow disk, UnaryOperator<ReplicaRow> change) {
     ROWS.in(tx, disk.pool()).put(change.apply(of(tx, disk).orElse(empty(disk.id()))));
+  }
+
+  /// False if it was created under another name than that of this key.
+  public boolean isWritableBy(@Nullable String key) {
+    return sender == null || sender.startsWith(UNVERIFIED) || sender.equals(key);
+  }
+
+  /// True if it was created under this name, or by a host of this name with a key that had none.
+  public boolean isReadableBy(String key) {
+    return key.equals(sender) || (UNVERIFIED + key).equals(sender);
+  }
+
+  /// Records the host that has created it with a key without a name.
+  public ReplicaRow withCreator(String host) {
+    return sender == null ? withSender(UNVERIFIED + LocalHost.senderName(host)) : this;
   }
 
   /// False if another sender is the source.

@@ -365,7 +365,7 @@ public record VmClones(
         changes,
         served,
         List.copyOf(warnings),
-        !original.warnings().isEmpty());
+        !warnings.isEmpty());
   }
 
   /// The copies are durable before the clone is defined, because recovery keeps a defined clone.

@@ -28,6 +28,7 @@ import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.serve.IoMode;
 import io.varve.engine.serve.ServerEndpoint;
+import io.varve.engine.vm.DiskClient;
 import io.varve.image.qcow2.RedoLogs;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -282,6 +283,11 @@ public final class DiskHostImpl implements DiskHost {
   @Override
   public NextStart nextStart(String vm) {
     return Problems.guard(() -> new VmServing(context, connector).nextStart(vm));
+  }
+
+  @Override
+  public List<DiskClient> clients(String text) {
+    return Problems.guard(() -> VmConnector.diskClients(text));
   }
 
   @Override
