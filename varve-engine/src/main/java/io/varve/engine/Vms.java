@@ -96,6 +96,9 @@ public interface Vms {
   List<VmCloneOutcome> clone(
       String name, @Nullable String snapshot, List<String> newNames, boolean full);
 
+  /// Further operations on clones.
+  CloneLifecycle lifecycle();
+
   /// Reports, for each disk, what deleting a VM with all its snapshots would free and move.
   ///
   /// @throws RefusedException if it runs

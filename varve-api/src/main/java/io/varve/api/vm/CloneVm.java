@@ -36,6 +36,14 @@ public record CloneVm(
             "Number the clones after the highest existing `NAME-NNN`. `firstAddress` stays that of"
                 + " `NAME-001`.")
         boolean continueSeries,
+    @Doc("When upkeep stops and deletes the clones, such as `2h`; by default never.")
+        @Nullable String expires,
+    @Doc(
+            "The libvirt network of all their interfaces, which needs an administrator; or `none`"
+                + " to remove them.")
+        @Nullable String network,
+    @Doc("With `start`: wait up to this long, such as `5min`, for each guest's lease or agent.")
+        @Nullable String waitFor,
     @AdminOnly
         @Doc(
             "First move the disks of a libvirt domain into a pool, which is created if their file"

@@ -26,6 +26,14 @@ public record CloneVmGroup(
         @Nullable String networkConfig,
     @Doc("Reset the guests' identities with virt-sysprep.") boolean sysprep,
     @Doc("Start the clones, in the order of `vms`.") boolean start,
+    @Doc("When upkeep stops and deletes the clones, such as `2h`; by default never.")
+        @Nullable String expires,
+    @Doc(
+            "The libvirt network of all their interfaces, which needs an administrator; or `none`"
+                + " to remove them.")
+        @Nullable String network,
+    @Doc("With `start`: wait up to this long, such as `5min`, for each guest's lease or agent.")
+        @Nullable String waitFor,
     @AdminOnly
         @Doc(
             "First move the disks of a libvirt domain into a pool, which is created if their file"

@@ -3,6 +3,7 @@ package io.varve.api.vm;
 
 import io.varve.api.Doc;
 import io.varve.api.disk.DiskCopy;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,4 +24,29 @@ public record ClonedVm(
         @Nullable String hostName,
     @Doc("Its `${address}` in the network configuration.") @Nullable String ipAddress,
     @Doc("True if it was started. If that failed, `warnings` has the reason.") boolean started,
-    @Doc("True if it lacks a disk of its snapshot, which `warnings` names.") boolean incomplete) {}
+    @Doc("True if it lacks a disk of its snapshot, which `warnings` names.") boolean incomplete,
+    @Doc(
+            "With `waitFor`: the IP addresses of its guest, IPv4 first. Null if it has neither"
+                + " answered nor got a lease, and `warnings` has the reason.")
+        @Nullable List<String> guestAddresses,
+    @Doc("When upkeep deletes it; null for never.") @Nullable Instant expires) {
+
+  public ClonedVm withGuest(@Nullable List<String> addresses, List<String> allWarnings) {
+    return new ClonedVm(
+        name,
+        address,
+        disks,
+        files,
+        left,
+        changes,
+        served,
+        allWarnings,
+        monitorSocket,
+        hostName,
+        ipAddress,
+        started,
+        incomplete,
+        addresses,
+        expires);
+  }
+}

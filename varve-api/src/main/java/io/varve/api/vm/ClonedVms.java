@@ -30,10 +30,19 @@ public record ClonedVms(
     boolean start =
         (request instanceof CloneVm one && one.start())
             || (request instanceof CloneVmGroup group && group.start());
+    boolean waits =
+        (request instanceof CloneVm one && one.waitFor() != null)
+            || (request instanceof CloneVmGroup group && group.waitFor() != null);
     return Judged.failures(
         clones.stream()
-            .filter(clone -> clone.incomplete() || (start && !clone.started()))
+            .filter(clone ->
+                clone.incomplete()
+                    || (start && !clone.started())
+                    || (waits && clone.guestAddresses() == null))
             .map(clone ->
-                clone.name() + (clone.incomplete() ? " is incomplete" : " was not started")));
+                clone.name()
+                    + (clone.incomplete()
+                        ? " is incomplete"
+                        : clone.started() ? " has not answered" : " was not started")));
   }
 }

@@ -4,7 +4,7 @@ package io.varve.api.vm;
 import io.varve.api.Doc;
 import org.jspecify.annotations.Nullable;
 
-@Doc("Deletes a VM that is off, with its disks in pools, their snapshots and its libvirt domain.")
+@Doc("Deletes a VM with its disks in pools, their snapshots and its libvirt domain.")
 public record DeleteVm(
     @Doc("The VM.") String vm,
     @Doc(
@@ -15,4 +15,5 @@ public record DeleteVm(
     @Doc(
             "Delete the UEFI variables and the TPM state even if a disk outside the pools stays,"
                 + " and fail if there is no libvirt definition.")
-        boolean undefine) {}
+        boolean undefine,
+    @Doc("Power the VM off if it is running, and drop its managed save.") boolean force) {}

@@ -35,7 +35,10 @@ public record Vm(
         @Nullable Protection protection,
     @Doc("True if it is backed up directly, so its mirrors get no data; otherwise absent.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean direct) {
+        @Nullable Boolean direct,
+    @Doc("Present for a clone, in a list and in its details.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable CloneOrigin origin) {
 
   public Vm withHost(@Nullable String other) {
     return new Vm(
@@ -52,12 +55,32 @@ public record Vm(
         id,
         mirrored,
         protection,
-        direct);
+        direct,
+        origin);
   }
 
   public Vm withProtection(Protection known) {
     return new Vm(
         name, address, status, program, disks, snapshots, excluded, problem, cure, host, id,
-        mirrored, known, direct);
+        mirrored, known, direct, origin);
+  }
+
+  public Vm withOrigin(@Nullable CloneOrigin known) {
+    return new Vm(
+        name,
+        address,
+        status,
+        program,
+        disks,
+        snapshots,
+        excluded,
+        problem,
+        cure,
+        host,
+        id,
+        mirrored,
+        protection,
+        direct,
+        known);
   }
 }

@@ -20,4 +20,5 @@ public record VmDetails(
                 + "guest keeps running.")
         long memoryPauseBytes,
     @Doc("The space of each snapshot that can be measured; empty with `noSpace`.")
-        List<VmSnapshotSpace> snapshotSpace) {}
+        List<VmSnapshotSpace> snapshotSpace,
+    @Doc("The snapshots that have a description or clones.") List<VmSnapshotNotes> snapshotNotes) {}

@@ -136,6 +136,25 @@ public final class VmOperations {
           .creates()
           .returns(ClonedVms.class);
 
+  public static final Operation<ResetVm, VmReset> RESET =
+      Operation.post("resetVm", VM + "/reset", ResetVm.class)
+          .requires(Permission.OPERATE, "Returns a clone to a snapshot of its template")
+          .runs(Placement.OWNER)
+          .returns(VmReset.class);
+
+  public static final Operation<ResetVm, VmReset> PREVIEW_RESET =
+      Operation.post("previewVmReset", VM + "/reset", ResetVm.class)
+          .requires(Permission.VIEW, "Shows what resetting a clone would do")
+          .runs(Placement.VM_HOST)
+          .when("dryRun")
+          .returns(VmReset.class);
+
+  public static final Operation<SetVmExpiry, CloneOrigin> SET_EXPIRY =
+      Operation.put("setVmExpiry", VM + "/expiry", SetVmExpiry.class)
+          .requires(Permission.OPERATE, "Changes when a clone expires")
+          .runs(Placement.OWNER)
+          .returns(CloneOrigin.class);
+
   public static final Operation<FlattenVm, VmFlattening> FLATTEN =
       Operation.post("flattenVm", VM + "/flatten", FlattenVm.class)
           .requires(Permission.OPERATE, "Flattens the disks of a VM, making it independent")
@@ -151,7 +170,7 @@ public final class VmOperations {
 
   public static final Operation<DeleteVm, VmDeletion> DELETE =
       Operation.delete("deleteVm", VM + "/disks", DeleteVm.class)
-          .requires(Permission.OPERATE, "Deletes a VM that is off, with its disks")
+          .requires(Permission.OPERATE, "Deletes a VM with its disks")
           .runs(Placement.OWNER)
           .returns(VmDeletion.class);
 

@@ -39,6 +39,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm clone shop@clean test",
       "  varve vm clone shop@clean desk --count 20     # desk-001 to desk-020",
       "  varve vm clone debian@v1 lab --sysprep --ssh-key id_ed25519.pub --start",
+      "  varve vm clone debian@v1 ci --expires 2h --start --wait",
       "  varve vm clone shop test --full --pool ssd",
       "  varve vm clone shop test --instant --start",
       "  varve vm clone shop@clean desk --count 5 --continue     # desk-021 to desk-025",
@@ -47,7 +48,7 @@ import picocli.CommandLine.Parameters;
     })
 @OptionGroup(
     title = "Common options",
-    options = {"--count", "--continue", "--start", "--adopt"})
+    options = {"--count", "--continue", "--start", "--wait", "--expires", "--network", "--adopt"})
 @OptionGroup(
     title = "Give each guest its own identity",
     options = {"--ssh-key", "--cloud-init", "--network-config", "--first-address", "--sysprep"},
@@ -137,6 +138,29 @@ final class VmClone extends Action {
   @Option(names = "--start", description = "start the clones")
   boolean startClones;
 
+  @Option(
+      names = "--wait",
+      arity = "0..1",
+      paramLabel = "TIME",
+      fallbackValue = "5min",
+      converter = SpanConverter.class,
+      description =
+          "with --start: wait for each guest's lease or agent, and print its address (default:"
+              + " 5min)")
+  @Nullable String waitFor;
+
+  @Option(
+      names = "--expires",
+      paramLabel = "TIME",
+      description = "let upkeep stop and delete the clones after this time: 2h, 7d, 2026-12-31")
+  @Nullable String expires;
+
+  @Option(
+      names = "--network",
+      paramLabel = "NAME",
+      description = "connect the clones to this libvirt network, or to none")
+  @Nullable String network;
+
   @Mixin AdoptOption adoption = new AdoptOption();
 
   private long start;
@@ -158,7 +182,10 @@ final class VmClone extends Action {
             .networkConfig(networkConfig == null ? null : TextFile.read(networkConfig))
             .firstAddress(firstAddress)
             .sysprep(sysprep)
-            .start(startClones);
+            .start(startClones)
+            .waitFor(waitFor)
+            .expires(Times.future(session, expires))
+            .network(network);
     if (list.isList()) {
       adoption
           .call(
@@ -199,6 +226,9 @@ final class VmClone extends Action {
         .networkConfig(each.networkConfig())
         .sysprep(each.sysprep())
         .start(each.start())
+        .waitFor(each.waitFor())
+        .expires(each.expires())
+        .network(each.network())
         .adopt(each.adopt())
         .build();
   }
@@ -287,6 +317,16 @@ final class VmClone extends Action {
             clone.changes().stream().filter(each -> !listed.contains(each.item())).toList()));
     clone.warnings().forEach(warning -> lines.add("  ! " + warning));
     lines.addAll(clone.started() ? List.of("  started") : start(clone));
+    List<String> addresses = clone.guestAddresses();
+    if (addresses != null) {
+      lines.add(
+          addresses.isEmpty()
+              ? "  answers, and has no address"
+              : "  address " + String.join(", ", addresses));
+    }
+    if (clone.expires() != null) {
+      lines.add("  expires " + session.time(clone.expires()));
+    }
     return lines;
   }
 

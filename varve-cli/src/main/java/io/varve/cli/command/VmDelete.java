@@ -9,6 +9,7 @@ import io.varve.api.vm.DeleteVmSnapshot;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.api.vm.GroupDeletion;
 import io.varve.api.vm.GroupDeletionPreview;
+import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
 import io.varve.api.vm.VmGroupOperations;
@@ -20,6 +21,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -30,13 +33,14 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "delete",
     description = {
-      "Deletes a snapshot of a VM, or a VM that is off.",
+      "Deletes VMs, or a snapshot of them.",
       "VM@NAME deletes that snapshot from all disks; the VM may be running. VM deletes its disks in"
           + " pools with all their snapshots and saved memory, and its libvirt domain. Its"
           + " schedule, replication and boot tests end. Replicas, backups, disks outside pools and"
           + " fast clones stay. To only unregister a VM, use 'varve vm remove'. A list such as"
-          + " app,db needs @NAME. If the disks were left in place, only their mirrors are deleted;"
-          + " with direct backups, VM@NAME deletes that backup.",
+          + " app,db needs @NAME unless all are clones, and a pattern matches only clones. If the"
+          + " disks were left in place, only their mirrors are deleted; with direct backups,"
+          + " VM@NAME deletes that backup.",
       "",
       "A VM with a snapshot that you have taken stays recoverable for 24 hours, unless space is"
           + " short: 'varve vm define VM' restores it with its definition, UEFI variables and TPM"
@@ -49,11 +53,12 @@ import picocli.CommandLine.Parameters;
       "  varve vm delete app,db@release-7",
       "  varve vm delete shop --dry-run",
       "  varve vm delete shop --grace 7d",
+      "  varve vm delete 'ci-*' --force",
     })
 final class VmDelete extends Action {
   private static final String DOMAIN_STAYS = "the domain and its disks stay";
 
-  @Parameters(paramLabel = "VM[@NAME]")
+  @Parameters(paramLabel = "VM[,VM...][@NAME]")
   String what = "";
 
   @Option(
@@ -62,18 +67,25 @@ final class VmDelete extends Action {
           "delete the UEFI variables and TPM state even if a disk outside the pools stays")
   boolean undefine;
 
+  @Option(names = "--force", description = "power a running VM off first")
+  boolean force;
+
   @Mixin DeleteChoice choice = new DeleteChoice();
 
   @Override
   void run(Session session) throws Exception {
     VmSnapshots.Point point = what.contains("@") ? VmSnapshots.Point.of(what, null) : null;
+    if (point == null && CloneSelection.hasPattern(what)) {
+      runForClones(session, CloneSelection.of(session, what));
+      return;
+    }
+    if (point != null && force) {
+      throw new UsageException("--force applies only to the delete of a whole VM", "omit it");
+    }
     VmListArgument list = VmListArgument.of(session, point == null ? what : point.vm());
-    if (list.isList()) {
-      if (point == null) {
-        throw new UsageException(
-            "a list of VMs needs @NAME, and only that snapshot is deleted",
-            "to delete the VMs, run the command for each");
-      }
+    if (list.isList() && point == null) {
+      runForClones(session, list.vms());
+    } else if (list.isList() && point != null) {
       list.refuse(undefine, "--undefine");
       runForGroup(
           session,
@@ -89,7 +101,44 @@ final class VmDelete extends Action {
           session,
           VmOperations.PREVIEW_DELETE,
           VmOperations.DELETE,
-          new DeleteVm(list.single(), choice.grace(), choice.background, undefine));
+          new DeleteVm(list.single(), choice.grace(), choice.background, undefine, force));
+    }
+  }
+
+  /// Only clones, because a list that has lost its @NAME would otherwise delete production VMs.
+  private void runForClones(Session session, List<String> vms) throws IOException {
+    Set<String> clones =
+        CloneSelection.clones(session, null, _ -> true).stream()
+            .map(Vm::name)
+            .collect(Collectors.toSet());
+    Function<String, DeleteVm> request =
+        vm -> new DeleteVm(vm, choice.grace(), choice.background, undefine, force);
+    List<VmDeletionPreview> previews = new ArrayList<>();
+    for (String vm : vms) {
+      if (!clones.contains(vm.replaceFirst("#.*", ""))) {
+        throw new UsageException(
+            "a list of VMs needs @NAME unless all are clones, and '%s' is none".formatted(vm),
+            "to delete other VMs, run the command for each");
+      }
+      previews.add(session.call(VmOperations.PREVIEW_DELETE, request.apply(vm)));
+    }
+    if (choice.dryRun) {
+      session.answer(
+          new GroupDeletionPreview(previews),
+          previews.stream().flatMap(each -> lines(session, each).stream()).toList());
+      choice.noteGrace(session);
+    } else if (!session.asks()
+        || session.confirmed(
+            previews.stream()
+                .map(each -> question(session, each))
+                .collect(Collectors.joining(" ")))) {
+      List<VmDeletion> done =
+          CloneSelection.forEach(
+              vms,
+              "deleted",
+              vm -> session.call(VmOperations.DELETE, request.apply(vm)),
+              each -> session.also(lines(session, each)));
+      session.answer(new GroupDeletion(done), List.of());
     }
   }
 

@@ -55,6 +55,7 @@ import picocli.CommandLine.Parameters;
       VmDefine.class,
       VmTakeIn.class,
       VmClone.class,
+      VmResetAction.class,
       VmFlatten.class,
       VmServe.class,
       VmMigrate.class,
@@ -178,7 +179,8 @@ final class VmGroup {
         "Lists the VMs with their status and protection.",
         "PROTECTION has the retention and the destinations; 'varve status' checks that it works.",
         "SNAPSHOTS counts the snapshots that 'varve vm show' lists. The status 'saved' means that"
-            + " the next start restores a libvirt managed save.",
+            + " the next start restores a libvirt managed save. ORIGIN has the version of each"
+            + " clone, which is outdated if you have taken a later snapshot of its template.",
         "",
         "The libvirt domains that are not registered follow the table, except with -H and --json.",
       },
@@ -214,7 +216,10 @@ final class VmGroup {
       }
       if (!session.script()) {
         table =
-            table.withColumn("PROTECTION", list.vms().stream().map(ListAll::protection).toList());
+            table
+                .withColumn("PROTECTION", list.vms().stream().map(ListAll::protection).toList())
+                .withColumn("ORIGIN", CloneText.origins(list.vms()))
+                .withColumn("EXPIRES", CloneText.expiries(session, list.vms()));
       }
       List<String> domains = session.script() || session.json() ? List.of() : domains(session);
       String none =
@@ -332,7 +337,9 @@ final class VmGroup {
           timeline == null && !session.json()
               ? TimelineText.read(session, name)
               : TimelineText.NONE;
+      session.also(CloneText.facts(session, details.vm()));
       session.also(VmText.snapshots(session, details, states.states()));
+      session.also(CloneText.notes(details.snapshotNotes()));
       session.also(TimelineText.problems(states).stream().map(line -> "  " + line).toList());
       session.also(VmVerify.lines(session, details.verifications()));
       session.also(VmText.oldPaths(details.vm(), details.outdatedDevices()));

@@ -6,6 +6,9 @@ import io.varve.api.cluster.ClusterVm;
 import io.varve.api.cluster.ListClusterVms;
 import io.varve.api.cluster.RestartSetting;
 import io.varve.api.cluster.SetVm;
+import io.varve.api.vm.CloneOrigin;
+import io.varve.api.vm.SetVmExpiry;
+import io.varve.api.vm.VmOperations;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.ops.Enums;
@@ -21,12 +24,16 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "set",
     description = {
-      "Sets how a cluster restarts a VM.",
+      "Sets when a clone expires, or how a cluster restarts a VM.",
       "A VM should run from its start until its guest, virsh or 'varve vm stop' stops it. If it"
           + " stops for another reason, the cluster starts it again or reports it.",
     },
     footerHeading = "%nExamples:%n",
-    footer = {"  varve vm set shop --order 10", "  varve vm set shop --restart off"})
+    footer = {
+      "  varve vm set ci --expires 4h",
+      "  varve vm set shop --order 10",
+      "  varve vm set shop --restart off"
+    })
 final class VmSet extends Action {
   @Parameters(paramLabel = "VM")
   String vm = "";
@@ -43,10 +50,31 @@ final class VmSet extends Action {
       description = "0 to 999; lower numbers start first (default: 100)")
   @Nullable Integer order;
 
+  @Option(
+      names = "--expires",
+      paramLabel = "TIME",
+      description = "for a clone that expires: another time, such as 4h, or never")
+  @Nullable String expires;
+
   @Override
   void run(Session session) {
-    if (restart == null && order == null) {
-      throw new UsageException("nothing to set", "give --restart or --order");
+    if ((restart == null && order == null) == (expires == null)) {
+      throw new UsageException(
+          expires == null ? "nothing to set" : "--expires excludes --restart and --order",
+          "give --expires, or --restart or --order");
+    }
+    String time = Times.future(session, expires);
+    if (time != null) {
+      CloneOrigin origin = session.call(VmOperations.SET_EXPIRY, new SetVmExpiry(vm, time));
+      session.answer(
+          origin,
+          "vm %s: %s"
+              .formatted(
+                  vm,
+                  origin.expires() == null
+                      ? "no longer expires"
+                      : "expires " + session.time(origin.expires())));
+      return;
     }
     ClusterVm result = session.call(ClusterOperations.SET_VM, new SetVm(vm, restart, order));
     session.answer(

@@ -110,6 +110,7 @@ class VmTextTest {
             null,
             null,
             null,
+            null,
             null);
     assertThat(VmText.oldPaths(vm, List.of("vda")))
         .hasSize(2)
@@ -138,6 +139,7 @@ class VmTextTest {
             List.of(
                 state("one", null, true), state("two", "one", false), state("three", "two", false)),
             List.of(),
+            null,
             null,
             null,
             null,
@@ -181,6 +183,7 @@ class VmTextTest {
             List.of(),
             "no VM listens there",
             "Start it.",
+            null,
             null,
             null,
             null,

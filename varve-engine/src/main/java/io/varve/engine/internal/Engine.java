@@ -56,6 +56,7 @@ import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.CloneUpkeep;
 import io.varve.engine.view.DirectVms;
 import io.varve.engine.view.DiskRollbacks;
 import io.varve.engine.view.Hypervisors;
@@ -274,6 +275,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public VmDirectory vmDirectory() {
     return admin.vmDirectory(protection.schedules);
+  }
+
+  @Override
+  public CloneUpkeep cloneUpkeep() {
+    return vm.vms.lifecycle();
   }
 
   @Override

@@ -88,6 +88,8 @@ public interface Internals {
 
   VmTrash vmTrash();
 
+  CloneUpkeep cloneUpkeep();
+
   Hypervisors hypervisors();
 
   /// The dry run of an adoption into a pool that would be created in the directory `parent`.

@@ -48,7 +48,9 @@ public interface OwnJobs {
       POSTPONED_MERGE,
       EXPIRY,
       /// A deleted snapshot whose space is freed after its undelete period.
-      UNDELETE_PERIOD
+      UNDELETE_PERIOD,
+      /// A clone that upkeep deletes. The id is that of its VM.
+      CLONE_EXPIRY
     }
   }
 

@@ -3,6 +3,7 @@ package io.varve.engine.view;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.VmDeleteSpec;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -48,6 +49,9 @@ public interface VmTrash {
       UUID id, String name, Instant until, Map<UUID, String> disks, boolean expendable) {}
 
   Plan plan(String vm, VmDeleteSpec spec);
+
+  /// Like [io.varve.engine.Vms#previewDelete(String)].
+  Map<DiskAddress, DeletePreview> preview(String vm, VmDeleteSpec spec);
 
   /// See [io.varve.engine.Vms#delete(String, VmDeleteSpec)].
   Result delete(String vm, VmDeleteSpec spec);

@@ -16,13 +16,15 @@ import org.jspecify.annotations.Nullable;
 /// @param seed null to keep the original's
 /// @param snapshot the definition that the clone gets, and that the device names refer to; null for
 ///   the original's current one
+/// @param network see [io.varve.engine.model.VmCloneSpec#network]
 public record VmCopy(
     String name,
     Map<String, Path> disks,
     Set<String> left,
     List<VmFile> files,
     @Nullable Seed seed,
-    @Nullable SnapshotDefinition snapshot) {
+    @Nullable SnapshotDefinition snapshot,
+    @Nullable String network) {
   /// A NoCloud seed to add as a virtio disk.
   ///
   /// @param replaces the devices that have a seed of the original
@@ -34,7 +36,7 @@ public record VmCopy(
       Set<String> left,
       List<VmFile> files,
       @Nullable Seed seed) {
-    this(name, disks, left, files, seed, null);
+    this(name, disks, left, files, seed, null, null);
   }
 
   public VmCopy(String name, Map<String, Path> disks, Set<String> left, List<VmFile> files) {

@@ -148,6 +148,29 @@ public interface VmFactory {
     throw new VmException("Varve cannot write to the images of this kind of VM", "");
   }
 
+  /// Sets those links down in the stored definition that share a network with another VM, if that
+  /// is running.
+  ///
+  /// @param other its [VmIdentity#id]
+  /// @return the command that connects them again; null if there are none
+  default @Nullable String disconnectFrom(String other) throws VmException {
+    return null;
+  }
+
+  /// Deletes the memory that the VM's next start would restore.
+  default void discardManagedSave() throws VmException {}
+
+  /// What is known of a running guest.
+  ///
+  /// @param answers its agent has answered
+  /// @param connected it has a network interface whose link is up
+  record Presence(List<String> addresses, boolean answers, boolean connected) {}
+
+  /// @throws VmException if the VM is off, or nothing could ever show that its guest has started
+  default Presence presence() throws VmException {
+    throw new VmException("Varve cannot watch this kind of VM start", "");
+  }
+
   /// Starts the VM unless it is running or paused.
   ///
   /// @throws VmException if a protection is withheld

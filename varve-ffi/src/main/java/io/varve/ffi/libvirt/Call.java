@@ -164,6 +164,11 @@ enum Call {
   DELETE_SNAPSHOT("virDomainSnapshotDelete", 2),
   /// `int virDomainSnapshotFree(virDomainSnapshotPtr snapshot)`
   FREE_SNAPSHOT("virDomainSnapshotFree", 1),
+  /// `int virDomainInterfaceAddresses(virDomainPtr dom, virDomainInterfacePtr **ifaces, unsigned
+  /// int source, unsigned int flags)`; each entry is for [#FREE_INTERFACE], the array for [#FREE]
+  INTERFACE_ADDRESSES("virDomainInterfaceAddresses", 4),
+  /// `void virDomainInterfaceFree(virDomainInterfacePtr iface)`
+  FREE_INTERFACE("virDomainInterfaceFree", 1),
   /// `int virDomainFSFreeze(virDomainPtr dom, const char **mountpoints, unsigned int nmountpoints,
   /// unsigned int flags)`
   FREEZE("virDomainFSFreeze", 4),

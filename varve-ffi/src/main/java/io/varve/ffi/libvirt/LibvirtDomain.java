@@ -543,6 +543,11 @@ public final class LibvirtDomain implements AutoCloseable {
     }
   }
 
+  /// See [InterfaceAddress#of].
+  public List<InterfaceAddress> addresses(boolean agent) throws LibvirtException {
+    return InterfaceAddress.of(library, pointer(), agent);
+  }
+
   public LibvirtBackup backup() {
     return new LibvirtBackup(library, this);
   }

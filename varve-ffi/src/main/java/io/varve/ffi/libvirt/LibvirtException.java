@@ -9,7 +9,7 @@ public final class LibvirtException extends IOException {
   private static final long serialVersionUID = 1L;
 
   /// `VIR_ERR_INTERNAL_ERROR`
-  static final int INTERNAL_ERROR = 1;
+  public static final int INTERNAL_ERROR = 1;
 
   static final int NO_SUPPORT = 3;
 

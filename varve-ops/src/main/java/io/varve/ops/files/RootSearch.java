@@ -53,6 +53,14 @@ final class RootSearch {
     return roots.stream().findFirst();
   }
 
+  /// Like [#find], without the appliance. Empty also if there are several.
+  Optional<Location> findOnExt(List<GuestDisks.Disk> disks) {
+    disks.forEach(
+        disk -> search(disk, each -> each.content() == Content.EXT && !each.needsAppliance()));
+    List<Location> roots = confirmed.isEmpty() ? possible : confirmed;
+    return roots.size() == 1 ? Optional.of(roots.getFirst()) : Optional.empty();
+  }
+
   private void search(GuestDisks.Disk disk, Predicate<Volume> filter) {
     if (!confirmed.isEmpty()) {
       return;

@@ -4,6 +4,7 @@ package io.varve.ops.health;
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.snapshot.RevertDisk;
+import io.varve.api.vm.ResetVm;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertVmGroup;
 import io.varve.backup.Repositories;
@@ -70,7 +71,7 @@ public final class DeferredWork {
   /// A revert gives one to the state that it replaces.
   static boolean setsExpiry(Record request) {
     return switch (request) {
-      case RevertDisk _, RevertVm _, RevertVmGroup _ -> true;
+      case RevertDisk _, RevertVm _, RevertVmGroup _, ResetVm _ -> true;
       default -> RecordFields.value(request, "expires") != null;
     };
   }
@@ -141,13 +142,15 @@ public final class DeferredWork {
   }
 
   private static boolean isExpiry(Deferred work) {
-    return work.kind() == Kind.EXPIRY || work.kind() == Kind.UNDELETE_PERIOD;
+    return work.kind() == Kind.EXPIRY
+        || work.kind() == Kind.CLONE_EXPIRY
+        || work.kind() == Kind.UNDELETE_PERIOD;
   }
 
   /// True for an expiry that the command has not set, but found in a rescanned pool or restored
   /// with a snapshot. The timer would delete what the user has just recovered.
   private boolean isInherited(Deferred expiry) {
-    return expiry.kind() == Kind.EXPIRY ? !setsExpiry : expiry.due();
+    return expiry.kind() == Kind.UNDELETE_PERIOD ? expiry.due() : !setsExpiry;
   }
 
   private void withStoppedTimer(List<Deferred> left, boolean otherExpiry) throws IOException {
@@ -245,6 +248,7 @@ public final class DeferredWork {
                 switch (each.getKey()) {
                   case JOB -> "job";
                   case POSTPONED_MERGE -> "postponed merge";
+                  case CLONE_EXPIRY -> "expiring clone";
                   case EXPIRY -> "expiring snapshot";
                   case UNDELETE_PERIOD -> "recoverable snapshot";
                 }))

@@ -2,6 +2,7 @@
 package io.varve.ops.machine;
 
 import io.varve.api.snapshot.KindOfSnapshot;
+import io.varve.api.vm.CloneOrigin;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.DefinitionChangeKind;
@@ -27,7 +28,9 @@ import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.sharing.OwnerHosts;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -64,7 +67,8 @@ public final class VmResults {
         id,
         mirrors != null ? Boolean.TRUE : null,
         null,
-        mirrors != null && mirrors.direct() ? Boolean.TRUE : null);
+        mirrors != null && mirrors.direct() ? Boolean.TRUE : null,
+        null);
   }
 
   /// With its host in the cluster.
@@ -166,5 +170,24 @@ public final class VmResults {
     return Internals.of(varve).vmDirectory().vmsOf(disk.id()).stream()
         .map(vm -> "disk %s belongs to VM '%s'".formatted(disk.address(), vm))
         .toList();
+  }
+
+  /// The origin of each clone, by its name.
+  public static Map<String, CloneOrigin> origins(Varve varve) {
+    Map<String, CloneOrigin> origins = new TreeMap<>();
+    varve
+        .vms()
+        .lifecycle()
+        .origins()
+        .forEach((vm, each) ->
+            origins.put(
+                vm,
+                new CloneOrigin(
+                    each.template(),
+                    each.snapshot(),
+                    each.linked(),
+                    each.newest(),
+                    each.expires())));
+    return origins;
   }
 }

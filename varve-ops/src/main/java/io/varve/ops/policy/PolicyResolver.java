@@ -282,6 +282,9 @@ public record PolicyResolver(OperationContext context) {
     if (vm == null && domain.inPools()) {
       return UNREGISTERED;
     }
+    if (vm != null && context.internals().cloneUpkeep().expiry(vm).isPresent()) {
+      return "is a clone that expires";
+    }
     boolean owned =
         vm != null
             && mirrors().settings(vm).isEmpty()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.api.vm.CloneOrigin;
 import io.varve.api.vm.ListVms;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmList;
@@ -31,9 +32,10 @@ public final class VmListing {
   private static VmList list(ListVms request, OperationContext context) {
     NameFilter filter = new NameFilter(request.match());
     OwnerHosts owners = OwnerHosts.of(context);
+    Map<String, CloneOrigin> origins = VmResults.origins(context.varve());
     List<Vm> vms =
         context.varve().vms().list().stream()
-            .map(vm -> VmResults.of(vm, context.varve(), owners))
+            .map(vm -> VmResults.of(vm, context.varve(), owners).withOrigin(origins.get(vm.name())))
             .filter(vm -> filter.matches(vm.name()))
             .filter(vm -> request.status() == null || vm.status() == request.status())
             .toList();

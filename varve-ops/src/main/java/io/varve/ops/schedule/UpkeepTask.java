@@ -42,6 +42,7 @@ import io.varve.ops.run.RunHistory;
 import io.varve.ops.run.RunText;
 import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.SharedUpkeep;
+import io.varve.ops.vm.CloneExpiry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -110,6 +111,7 @@ final class UpkeepTask {
             () -> SharedUpkeep.snapshotHooks(context, _ -> {}).finishAbandoned(log::hookFailed));
         attempt("settings", this::refreshSettings);
       }
+      attempt("clones", () -> new CloneExpiry(context, log::report).run(pool, dryRun));
       if (pool == null) {
         attempt("domains", () -> preparation.run(context, dryRun, log::scheduled));
       }

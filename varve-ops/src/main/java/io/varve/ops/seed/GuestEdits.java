@@ -52,7 +52,7 @@ final class GuestEdits {
   /// A name that udev derives from the device's address, which is the same in a clone.
   private static final Pattern PREDICTABLE = Pattern.compile("en[ops]\\d\\w*");
 
-  private final Seeds seeds;
+  private final SeedUse seeds;
   private final boolean cloudInit;
   private final Consumer<String> warnings;
   private final Map<String, String> written = new LinkedHashMap<>();
@@ -60,7 +60,7 @@ final class GuestEdits {
   private @Nullable String rootLogin;
 
   /// @param cloudInit it will run in the clones
-  GuestEdits(Seeds seeds, boolean cloudInit, Consumer<String> warnings) {
+  GuestEdits(SeedUse seeds, boolean cloudInit, Consumer<String> warnings) {
     this.seeds = seeds;
     this.cloudInit = cloudInit;
     this.warnings = warnings;

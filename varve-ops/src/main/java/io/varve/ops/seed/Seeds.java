@@ -19,7 +19,8 @@ public final class Seeds {
   private static final String LABEL = "[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?";
 
   /// cloud-init keeps the machine ID, from which systemd-networkd derives its DHCP identity. This
-  /// is vendor data and a boot hook, so that no key of the user data replaces it.
+  /// is vendor data and a boot hook, so that no key of the user data replaces it. The new ID is
+  /// part of the seed, so that a clone gets its lease again after a reset.
   private static final String RESET_MACHINE_ID =
       """
       #cloud-boothook
@@ -29,7 +30,7 @@ public final class Seeds {
       uuid=$(cat /sys/class/dmi/id/product_uuid | tr -d - | tr A-F a-f)
       # In either case, systemd has generated the ID for this VM.
       if [ ! -e /run/machine-id ] && [ "$(cat /etc/machine-id)" != "$uuid" ]; then
-        tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
+        echo %s >/etc/machine-id
         [ ! -e /var/lib/dbus/machine-id ] || ln -sf /etc/machine-id /var/lib/dbus/machine-id
         sync
         touch $marker
@@ -136,8 +137,8 @@ public final class Seeds {
     return network != null && network.takesEffect();
   }
 
-  boolean hasKeys() {
-    return !keys.isEmpty();
+  public SeedUse use() {
+    return new SeedUse(cloudInit, !keys.isEmpty(), setsNetwork());
   }
 
   /// @param series a number follows each name, so it cannot have a domain
@@ -167,11 +168,6 @@ public final class Seeds {
     }
   }
 
-  /// False if the service that [Sysprep] installs does all the work.
-  boolean needsCloudInit() {
-    return cloudInit;
-  }
-
   public String hostName(String clone) {
     return clone.replace('_', '-');
   }
@@ -199,7 +195,7 @@ public final class Seeds {
     }
     image.add("meta-data", metaData.toString());
     image.add("user-data", userData.text());
-    image.add("vendor-data", RESET_MACHINE_ID);
+    image.add("vendor-data", RESET_MACHINE_ID.formatted(instance.toString().replace("-", "")));
     if (network != null) {
       String address = addresses.isEmpty() ? "" : addresses.get(names.indexOf(clone));
       image.add("network-config", network.expand(hostName(clone), address));

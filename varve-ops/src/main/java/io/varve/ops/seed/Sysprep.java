@@ -87,13 +87,13 @@ public final class Sysprep implements VmTemplates.Preparation {
       """;
 
   private final OperationContext context;
-  private final Seeds seeds;
+  private final SeedUse seeds;
   private final Tool sysprep;
   private final Tool guestfish;
   private @Nullable GuestEdits edits;
 
   /// @throws ApiException if a tool is missing
-  public Sysprep(OperationContext context, Seeds seeds) {
+  public Sysprep(OperationContext context, SeedUse seeds) {
     this.context = context;
     this.seeds = seeds;
     sysprep = find(context, "virt-sysprep");
@@ -106,6 +106,11 @@ public final class Sysprep implements VmTemplates.Preparation {
             ApiException.usage(
                 "`sysprep` needs " + name + ", which is not installed",
                 "Install it: apt install guestfs-tools guestfish"));
+  }
+
+  @Override
+  public String settings() {
+    return seeds.encode();
   }
 
   @Override

@@ -92,6 +92,8 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
     } finally {
       if (request.snapshot() == null && (request.full() || request.instant() || made.isEmpty())) {
         vms.forEach(vm -> deleteSnapshot(vm, snapshot));
+      } else if (request.snapshot() == null) {
+        vms.forEach(vm -> context.internals().cloneUpkeep().dedicate(vm, snapshot));
       }
     }
     return made;
@@ -120,6 +122,9 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
               .networkConfig(request.networkConfig())
               .sysprep(request.sysprep())
               .start(request.start())
+              .expires(request.expires())
+              .network(request.network())
+              .waitFor(request.waitFor())
               .build());
     }
     return members;
@@ -132,6 +137,7 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
     Set<String> taken = new HashSet<>();
     Internals.of(varve).vmDirectory().list().forEach(vm -> taken.add(vm.name()));
     for (CloneVm member : members) {
+      VmCloning.checkOptions(member, context);
       List<String> names = CloneSeries.of(member, highest).added();
       for (String name : names) {
         if (!taken.add(Names.check("VM", name))) {
@@ -189,7 +195,7 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
 
   private void deleteSnapshot(String vm, String snapshot) {
     try {
-      new VmDeleting(context, vm, snapshot, Duration.ZERO, false, false).run();
+      new VmDeleting(context, vm, snapshot, Duration.ZERO, false, false, false).run();
     } catch (VarveException | ApiException e) {
       context.warn(
           "the temporary snapshot %s@%s was not deleted: %s"

@@ -3,6 +3,7 @@ package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
+import io.varve.api.Problem;
 import io.varve.api.export.AttachDisk;
 import io.varve.api.job.Job;
 import io.varve.api.vm.CloneVm;
@@ -10,15 +11,18 @@ import io.varve.api.vm.CloneVmBuilder;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
 import io.varve.api.vm.VmRequest;
+import io.varve.engine.CancelledException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmCloneOutcome;
+import io.varve.engine.model.VmCloneSpec;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.view.VmTemplates;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
+import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.auth.Authorization;
@@ -28,15 +32,20 @@ import io.varve.ops.job.JobResults;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.BackupPoolGuard;
 import io.varve.ops.pool.RecordsPool;
+import io.varve.ops.seed.CloudInitCheck;
 import io.varve.ops.seed.Seeds;
 import io.varve.ops.seed.Sysprep;
+import io.varve.ops.snapshot.Remarks;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Creates VMs from another VM.
@@ -48,6 +57,7 @@ final class VmCloning {
       Authorization.requirePool(context.caller(), request.targetPool());
       RecordsPool.requireOther(request.targetPool(), context);
     }
+    checkOptions(request, context);
     CloneSeries series = CloneSeries.of(request, context);
     VmJobs.of(request.vm(), context).requireClonable(request);
     Seeds seeds = seeds(request, series.all(), context);
@@ -61,6 +71,23 @@ final class VmCloning {
     return adoptions
         .runBefore(() -> createOrFetch(named, series.added(), seeds, context))
         .withAdoption(adoptions.of(named.vm()));
+  }
+
+  static void checkOptions(CloneVm request, OperationContext context) {
+    Remarks.parse(context, request.expires(), null);
+    if (Fields.duration("waitFor", request.waitFor()) != null && !request.start()) {
+      throw ApiException.usage("only a clone that is started can answer", "add `start`");
+    }
+    if (request.network() != null
+        && !request.network().equals(VmCloneSpec.NO_NETWORK)
+        && !context.caller().has(Permission.ADMINISTER)) {
+      throw new ApiException(
+          Problem.of(
+              403,
+              "forbidden",
+              "only an administrator may connect a clone to another network",
+              "omit `network`, or give none"));
+    }
   }
 
   /// A state that only a destination has is fetched first.
@@ -93,12 +120,19 @@ final class VmCloning {
 
   static ClonedVms create(
       CloneVm request, List<String> names, @Nullable Seeds seeds, OperationContext context) {
+    Instant expires = Remarks.parse(context, request.expires(), null).expires();
     VmTemplates.Setup setup =
         new VmTemplates.Setup(
                 seeds == null ? null : seeds::image,
-                seeds != null && request.sysprep() ? new Sysprep(context, seeds) : null,
+                seeds != null && request.sysprep() ? new Sysprep(context, seeds.use()) : null,
                 request.start())
             .withStorage(request.targetPool(), request.instant())
+            .withOptions(
+                expires,
+                request.network(),
+                seeds == null || request.sysprep()
+                    ? VmTemplates.GuestCheck.NONE
+                    : new CloudInitCheck(context))
             .withRestriction(!context.caller().has(Permission.ADMINISTER));
     List<ClonedVm> clones = new ArrayList<>();
     for (VmCloneOutcome clone :
@@ -130,10 +164,35 @@ final class VmCloning {
               seeds == null || !seeds.setsHostName() ? null : seeds.hostName(clone.name()),
               seeds == null ? null : seeds.address(clone.name()),
               started,
-              clone.incomplete()));
+              clone.incomplete(),
+              null,
+              expires));
+    }
+    Duration patience = Fields.duration("waitFor", request.waitFor());
+    long began = System.nanoTime();
+    if (patience != null) {
+      clones.replaceAll(clone ->
+          clone.started()
+              ? await(clone, patience.minusNanos(System.nanoTime() - began), context)
+              : clone);
     }
     return new ClonedVms(
         clones, shared(seeds), request.instant() ? jobs(clones, context) : List.of(), null);
+  }
+
+  private static ClonedVm await(ClonedVm clone, Duration timeout, OperationContext context) {
+    try {
+      return clone.withGuest(
+          context.varve().vms().lifecycle().awaitAddresses(clone.name(), timeout),
+          clone.warnings());
+    } catch (CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      return clone.withGuest(
+          null,
+          Stream.concat(clone.warnings().stream(), Stream.of(e.reason() + ". " + e.cure()))
+              .toList());
+    }
   }
 
   /// The unfinished jobs that flatten the clones.
@@ -166,6 +225,7 @@ final class VmCloning {
   /// A clone that does not start is complete nevertheless, and others may be running already.
   private static boolean start(String vm, OperationContext context, List<String> warnings) {
     try {
+      context.internals().cloneUpkeep().isolate(vm);
       VmHandlers.start(new VmRequest(vm), context);
       return true;
     } catch (VarveException | ApiException e) {

@@ -20,6 +20,7 @@ import io.varve.engine.view.VmTrash;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.disk.Deletions;
+import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.VmResults;
 import java.time.Duration;
@@ -42,7 +43,8 @@ record VmDeleting(
     @Nullable String snapshot,
     @Nullable Duration grace,
     boolean background,
-    boolean undefine) {
+    boolean undefine,
+    boolean force) {
 
   VmDeleting {
     Deletions.refusePatterns(vm, snapshot);
@@ -55,7 +57,8 @@ record VmDeleting(
         null,
         Deletions.grace(request.grace()),
         request.background(),
-        request.undefine());
+        request.undefine(),
+        request.force());
   }
 
   static VmDeleting of(DeleteVmSnapshot request, OperationContext context) {
@@ -65,22 +68,22 @@ record VmDeleting(
         request.snapshot(),
         Deletions.grace(request.grace()),
         request.background(),
+        false,
         false);
   }
 
   VmDeletionPreview preview() {
     Vms vms = context.varve().vms();
     Map<DiskAddress, DeletePreview> previews =
-        snapshot == null ? vms.previewDelete(vm) : vms.previewDelete(vm, snapshot);
+        snapshot == null
+            ? context.internals().vmTrash().preview(vm, spec())
+            : vms.previewDelete(vm, snapshot);
     List<DiskDeletionPreview> disks = new ArrayList<>();
     previews.forEach((disk, each) ->
         disks.add(new DiskDeletionPreview(Deletions.preview(each), disk.toString(), List.of())));
     List<String> pools = disks.stream().map(disk -> Addresses.pool(disk.disk())).toList();
     VmView view = context.internals().rollbacks().inspect(vm);
-    VmTrash.Plan plan =
-        snapshot == null
-            ? context.internals().vmTrash().plan(vm, new VmDeleteSpec(grace, undefine))
-            : null;
+    VmTrash.Plan plan = snapshot == null ? context.internals().vmTrash().plan(vm, spec()) : null;
     Duration recoverable = plan == null ? Duration.ZERO : plan.recoverableFor();
     warnIfFinal(plan);
     return new VmDeletionPreview(
@@ -111,8 +114,12 @@ record VmDeleting(
     VmTrash.Plan plan = null;
     Map<DiskAddress, DeleteOutcome> outcomes;
     if (snapshot == null) {
-      VmTrash.Result result =
-          context.internals().vmTrash().delete(vm, new VmDeleteSpec(grace, undefine));
+      if (force && !mirrored && VmResults.isActive(before)) {
+        // Refusals come first. Then a cluster must not start it again.
+        context.internals().vmTrash().preview(vm, spec());
+        ClusterVms.recordPower(context, vm, false);
+      }
+      VmTrash.Result result = context.internals().vmTrash().delete(vm, spec());
       plan = result.plan();
       outcomes = result.disks();
       warnIfFinal(plan);
@@ -146,6 +153,10 @@ record VmDeleting(
             ? null
             : context.internals().vmTrash().find(vm).map(VmTrash.Deleted::until).orElse(null),
         List.of());
+  }
+
+  private VmDeleteSpec spec() {
+    return new VmDeleteSpec(grace, undefine, force);
   }
 
   private void warnIfFinal(VmTrash.@Nullable Plan plan) {

@@ -5,6 +5,7 @@ import io.varve.api.ApiException;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.vm.AddVm;
+import io.varve.api.vm.CloneOrigin;
 import io.varve.api.vm.DefineVm;
 import io.varve.api.vm.DefinedVm;
 import io.varve.api.vm.DeleteVm;
@@ -80,8 +81,8 @@ public final class VmHandlers {
     void deleted(OperationContext context, String domain) throws IOException;
   }
 
-  private static VmDeletion delete(
-      DeleteVm request, OperationContext context, DeleteListener listener) throws IOException {
+  static VmDeletion delete(DeleteVm request, OperationContext context, DeleteListener listener)
+      throws IOException {
     Optional<String> domain =
         context.internals().vmDirectory().guest(request.vm()).map(VmDirectory.Guest::uuid);
     Optional<UUID> id = context.internals().vmDirectory().id(request.vm());
@@ -92,10 +93,12 @@ public final class VmHandlers {
     if (domain.isPresent() && result.mirrored() == null) {
       listener.deleted(context, domain.get());
     }
+    VmCloneHandlers.deleteUnusedSnapshots(context);
     return result;
   }
 
   public static void register(Handlers handlers, DeleteListener listener) {
+    VmCloneHandlers.register(handlers);
     handlers.add(VmOperations.ADD, VmHandlers::add);
     handlers.add(VmOperations.SHOW, (request, context) -> show(request, context, true));
     handlers.add(
@@ -188,14 +191,16 @@ public final class VmHandlers {
             .anyMatch(pool ->
                 VmResults.pools(vm).contains(pool.name()) && VmResults.takesComputeSnapshots(pool));
     boolean mayPause = compute && vm.problem() == null && VmResults.isActive(vm);
+    Map<String, CloneOrigin> origins = VmResults.origins(varve);
     return new VmDetails(
-        VmResults.of(vm, varve, OwnerHosts.of(context)),
+        VmResults.of(vm, varve, OwnerHosts.of(context)).withOrigin(origins.get(vm.name())),
         external,
         VmResults.resumableSnapshots(vm),
         outdatedDevices(vm, folders),
         VerificationHandlers.ofDisks(context, VmResults.disksInPools(vm)),
         mayPause ? varve.vms().standstillBytes(vm.name()) : 0,
-        withSpace ? SnapshotSpace.of(vm, context) : List.of());
+        withSpace ? SnapshotSpace.of(vm, context) : List.of(),
+        VmCloneHandlers.notes(vm, origins, context));
   }
 
   /// @param folders the directories of the virtual pools

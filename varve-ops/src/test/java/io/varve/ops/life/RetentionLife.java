@@ -198,7 +198,7 @@ final class RetentionLife {
     night();
     begin("delete %s, and restore it from %s", vm, from);
     SimulatedDomain domain = site.host.libvirt.find(vm);
-    site.host.call(VmOperations.DELETE, new DeleteVm(vm, "none", false, false));
+    site.host.call(VmOperations.DELETE, new DeleteVm(vm, "none", false, false, false));
     domain.stored().delete();
     site.host.call(
         RestoreOperations.RESTORE,

@@ -32,7 +32,7 @@ class GuestEditsTest {
             .sysprep(true)
             .build();
     return new GuestEdits(
-        new Seeds(request, List.of("web"), warnings::add), cloudInit, warnings::add);
+        new Seeds(request, List.of("web"), warnings::add).use(), cloudInit, warnings::add);
   }
 
   private static String netplan(String cards) {

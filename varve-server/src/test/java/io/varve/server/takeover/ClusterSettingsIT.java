@@ -272,7 +272,7 @@ class ClusterSettingsIT {
     assertThat(bed.host(3).varve().copies().followed())
         .contains(new Copies.Followed("vm:guest", "repo::safe", List.of("p/guest")));
 
-    bed.host(3).command(VmOperations.DELETE, new DeleteVm("guest", null, false, true));
+    bed.host(3).command(VmOperations.DELETE, new DeleteVm("guest", null, false, true, false));
     for (int host : List.of(2, 3)) {
       assertThat(bed.host(host).varve().copies().followed())
           .noneMatch(each -> each.what().equals("vm:guest"));

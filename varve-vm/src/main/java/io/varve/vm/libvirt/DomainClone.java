@@ -39,6 +39,10 @@ record DomainClone(
       devices = Definition.parse(clone.xml());
     }
     changes.addAll(DomainCopy.apply(clone, devices, copy));
+    String network = copy.network();
+    if (network != null) {
+      DomainInterfaces.select(clone, network, connection);
+    }
     if (!dryRun) {
       connection.define(clone.xml());
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.file.Presence;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.FirmwareStore;
@@ -287,6 +288,24 @@ final class DomainFactory implements VmFactory {
   @Override
   public VmImages images() {
     return new DomainImages(address, this);
+  }
+
+  @Override
+  public @Nullable String disconnectFrom(String other) throws VmException {
+    return withDomain(
+            "disconnect",
+            domain -> Optional.ofNullable(new DomainInterfaces(domain).disconnectFrom(other)))
+        .orElse(null);
+  }
+
+  @Override
+  public Presence presence() throws VmException {
+    return withDomain("watch", domain -> new DomainInterfaces(domain).presence());
+  }
+
+  @Override
+  public void discardManagedSave() throws VmException {
+    onDomain("delete the managed save of", domain -> domain.calls().removeManagedSave());
   }
 
   @Override

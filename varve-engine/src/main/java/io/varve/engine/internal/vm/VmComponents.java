@@ -14,6 +14,7 @@ import io.varve.engine.internal.store.StoreComponents;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.core.CloneSnapshots;
 import io.varve.engine.internal.vm.core.CloneVm;
 import io.varve.engine.internal.vm.core.ColdRevert;
 import io.varve.engine.internal.vm.core.ComputeVmSnapshots;
@@ -173,6 +174,19 @@ public final class VmComponents {
                 disk.clones,
                 vmSnapshots,
                 this::vms));
+    VmRollbacksImpl rollbacks =
+        new VmRollbacksImpl(
+            context,
+            operations,
+            connector,
+            vmDisks,
+            vmSnapshots,
+            revert,
+            compute,
+            coldRevert,
+            views,
+            snapshotter,
+            journal.register(new GroupRevertJournal(context, journal, operations, connector)));
     vms =
         new VmsImpl(
             context,
@@ -180,18 +194,7 @@ public final class VmComponents {
             vmDisks,
             views,
             snapshotter,
-            new VmRollbacksImpl(
-                context,
-                operations,
-                connector,
-                vmDisks,
-                vmSnapshots,
-                revert,
-                compute,
-                coldRevert,
-                views,
-                snapshotter,
-                journal.register(new GroupRevertJournal(context, journal, operations, connector))),
+            rollbacks,
             revert,
             new VmClones(
                 context,
@@ -203,7 +206,8 @@ public final class VmComponents {
                 vmDisks,
                 vmSnapshots,
                 new SeedDisks(context, disk.disks),
-                new PreparedLayers(context, disk.clones, disk.disks, disk.diskSnapshots)),
+                new PreparedLayers(context, disk.clones, disk.disks, disk.diskSnapshots),
+                new CloneSnapshots(context, rollbacks)),
             new VmDeletes(
                 context,
                 resolver,

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.access.job.JobRunner;
 import io.varve.engine.internal.disk.merge.PostponedMerges;
+import io.varve.engine.internal.store.lifecycle.CloneRow;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
@@ -83,6 +84,18 @@ record DeferredWorkScan(Context context, JobRunner runner) {
       if (expiry != null && !deleted.contains(row.snapshot())) {
         boolean due = expiry.toEpochMilli() <= context.now();
         all.add(new Deferred(Kind.EXPIRY, row.snapshot(), pool.name(), false, due));
+      }
+    }
+    for (CloneRow row : context.read(tx -> CloneRow.ROWS.in(tx, pool.id()).list())) {
+      Instant expiry = row.expires();
+      if (expiry != null && context.read(tx -> tx.disk(row.disk())).isPresent()) {
+        all.add(
+            new Deferred(
+                Kind.CLONE_EXPIRY,
+                row.vm(),
+                pool.name(),
+                false,
+                expiry.toEpochMilli() <= context.now()));
       }
     }
     return all;

@@ -89,7 +89,8 @@ public record UndoSnapshots(Context context, VmConnector connector, SnapshotView
     RemarkRow remark = context.read(tx -> RemarkRow.of(tx, disk.disk(), view.id()));
     return remark.expires() == null
         && !remark.isAutomatic(view.name())
-        && !remark.isIncidental(view.name());
+        && !remark.isIncidental(view.name())
+        && !remark.isFrom(RemarkRow.Origin.VM_CLONE, view.name());
   }
 
   /// Why the present state of these disks cannot be kept, or could not be used again; null if it

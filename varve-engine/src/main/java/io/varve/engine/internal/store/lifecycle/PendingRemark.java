@@ -207,7 +207,8 @@ public final class PendingRemark {
           values.textOrNull(REPLICA_OF) == null
               ? RemarkRow.Mark.NONE
               : new RemarkRow.Mark(origin, name, null, 0, "");
-      case REPLICATION, CLONE, READ, JOB, REVERT -> new RemarkRow.Mark(origin, name, null, 0, "");
+      case REPLICATION, CLONE, VM_CLONE, READ, JOB, REVERT ->
+          new RemarkRow.Mark(origin, name, null, 0, "");
       case SCHEDULE -> {
         String vm = values.textOrNull(VM);
         yield new RemarkRow.Mark(

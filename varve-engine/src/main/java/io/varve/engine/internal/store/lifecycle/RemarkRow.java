@@ -87,6 +87,9 @@ public record RemarkRow(
     REPLICATION,
     /// A clone of a disk's current state. The job that flattens a full clone deletes it.
     CLONE,
+    /// Clones of a VM's current state. It is deleted with the last of them.
+    VM_CLONE,
+
     /// A command that reads a running disk, and deletes it afterwards.
     READ,
     /// A job that merges into an active layer, and deletes it at once.

@@ -67,6 +67,8 @@ import org.jspecify.annotations.Nullable;
 /// | has a disk that was used since | keeps its disks and files, with a warning |
 /// | otherwise | deletes its record, files and disks |
 public final class CloneVm extends StepListOperation<CloneVm.Batch> {
+  static final String NAME = "vm-clone";
+
   /// A disk of the original.
   record Source(UUID pool, UUID disk, String name) {
     static Source of(ResolvedDisk found) {
@@ -84,6 +86,8 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// @param prepared the ID of each source's temporary disk ([PreparedLayers]), or null
   /// @param target the pool of the new disks; null for the pools of their sources
   /// @param instant the fast clones are to be flattened
+  /// @param expires an ISO 8601 instant; null for never
+  /// @param identity see [io.varve.engine.internal.store.lifecycle.CloneRow#identity]
   record Batch(
       String vm,
       String address,
@@ -98,7 +102,9 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       @Nullable List<UUID> seeds,
       @Nullable List<UUID> prepared,
       @Nullable UUID target,
-      boolean instant) {
+      boolean instant,
+      @Nullable String expires,
+      @Nullable String identity) {
     /// True if the clones do not keep needing the snapshot.
     boolean independent() {
       return full || instant;
@@ -168,7 +174,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       ClonesImpl clones,
       VmSnapshots snapshots,
       Supplier<Vms> vms) {
-    super("vm-clone", Batch.class, context, journal);
+    super(NAME, Batch.class, context, journal);
     this.connector = connector;
     this.jobs = jobs;
     this.disks = disks;
@@ -323,6 +329,9 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     boolean kept = false;
     for (String clone : batch.names.reversed()) {
       kept |= recoverClone(batch, clone, state, crashed);
+    }
+    if (kept) {
+      new CloneOrigins(context, connector.catalog()).record(batch);
     }
     deleteTemporaryDisks(batch, false);
     queueFlattening(batch);

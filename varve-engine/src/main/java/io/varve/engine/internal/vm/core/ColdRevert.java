@@ -236,7 +236,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
             Steps.Work work =
                 switch (step) {
                   case KEEP -> () -> keep(it, machine, plan, spec, snapshotter);
-                  case POWER_OFF -> () -> powerOff(vm, plan.touched(spec), done);
+                  case POWER_OFF -> () -> powerOff(connector, vm, plan.touched(spec), done);
                   case REVERT ->
                       () -> {
                         String problem = offline.run(keeps ? null : spec.keepAs());
@@ -288,7 +288,8 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   }
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.
-  void powerOff(String vm, List<ResolvedDisk> open, List<Step> done) throws IOException {
+  static void powerOff(VmConnector connector, String vm, List<ResolvedDisk> open, List<Step> done)
+      throws IOException {
     try (VmSession guest = connector.hypervisor(vm)) {
       guest.vm().powerOff();
     }

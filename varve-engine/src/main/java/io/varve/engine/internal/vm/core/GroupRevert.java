@@ -357,7 +357,7 @@ final class GroupRevert {
     }
     if (it.powersOff()) {
       context.step(GroupRevertJournal.NAME, "power-off");
-      rollbacks.cold().powerOff(vm, it.plan.touched(it.spec), new ArrayList<>());
+      ColdRevert.powerOff(rollbacks.connector(), vm, it.plan.touched(it.spec), new ArrayList<>());
     }
     return rollbacks.run(
         vm,

@@ -123,6 +123,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       VmState state = state(vm);
       if (state == VmState.OFF) {
         requireDomain(vm);
+        new CloneIsolation(context, connector).beforeStart(vm);
         VmConnector.factory(connector.catalog().require(vm).guestAddress()).start();
         connector.view().invalidate(vm);
       } else if (state != VmState.RUNNING) {

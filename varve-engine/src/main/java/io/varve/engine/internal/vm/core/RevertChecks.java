@@ -27,11 +27,13 @@ import io.varve.engine.internal.store.tree.ComputeSnapshots;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
+import io.varve.engine.internal.store.tree.Policy;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.store.tree.Standing;
 import io.varve.engine.internal.vm.core.RevertPlan.Step;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.policy.Verb;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.RunningVm;
@@ -113,6 +115,29 @@ record RevertChecks(
             : List.of();
     // A restored definition places the files that the revert could not.
     return defines ? List.of() : warnings;
+  }
+
+  /// The same for a reset, which powers the VM off.
+  ///
+  /// @param targets the layer that each of the disks returns to
+  void requireForReset(
+      Machine machine, List<ResolvedDisk> disks, List<LayerRow> targets, @Nullable String keepAs)
+      throws IOException {
+    new MigrationGuard(context, connector).requireNotMigrating(disks);
+    new SnapshotKinds(context).requireNoCompute(machine, disks, "a reset would lose");
+    for (int i = 0; i < disks.size(); i++) {
+      ResolvedDisk disk = disks.get(i);
+      requireChangeable(disk, keepAs);
+      Policy.require(context, disk.poolDir(), Verb.FAST_CLONE);
+      requireNoOtherUser(machine, disk);
+      Standing.require(context, disk.poolDir(), targets.get(i));
+      new OutsideChanges(context, disk.poolDir()).requireNone(targets.get(i).id());
+      RevertDisk.requireNoComputeSnapshots(file(disk), disk.address());
+    }
+    if (machine.runs()) {
+      atNextStart(machine);
+      VmConnector.factory(machine.guestAddress()).checkStart(null);
+    }
   }
 
   private void requireChangeable(ResolvedDisk disk, @Nullable String keepAs) throws IOException {

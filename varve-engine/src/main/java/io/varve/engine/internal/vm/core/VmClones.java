@@ -17,6 +17,8 @@ import io.varve.engine.internal.access.machine.VmDisks;
 import io.varve.engine.internal.access.machine.VmFirmware;
 import io.varve.engine.internal.disk.clone.ClonesImpl;
 import io.varve.engine.internal.disk.integrity.KnownDamage;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.internal.store.pool.PoolAccess;
@@ -28,6 +30,7 @@ import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.CloneOutcome;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -39,7 +42,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -48,6 +53,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -63,15 +69,22 @@ public record VmClones(
     VmDisks disks,
     VmSnapshots states,
     SeedDisks seeds,
-    PreparedLayers layers)
+    PreparedLayers layers,
+    CloneSnapshots snapshots)
     implements VmTemplates {
+
+  private static final String START = "origin";
 
   @Override
   public List<VmCloneOutcome> clone(
       String vm, @Nullable String snapshot, List<String> names, boolean full, Setup setup) {
     return Problems.guard(() -> {
+      requireFuture(context, setup.expires());
       for (int attempt = 0; attempt < 2; attempt++) {
-        List<VmCloneOutcome> made = make(vm, snapshot, names, full, setup);
+        List<VmCloneOutcome> made =
+            snapshot == null && !full && !setup.instant() && attempt == 0
+                ? makeReusing(vm, names, setup)
+                : make(vm, snapshot, names, full, setup);
         if (!made.isEmpty()) {
           return made;
         }
@@ -81,6 +94,49 @@ public record VmClones(
           "the disks of VM '" + vm + "' changed while it was cloned",
           "Run the command again.");
     });
+  }
+
+  static void requireFuture(Context context, @Nullable Instant expires) {
+    if (expires != null && !expires.isAfter(context.config().clock().instant())) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "a clone cannot expire at %s: that time has passed".formatted(expires),
+          "Give a later time.");
+    }
+  }
+
+  /// Clones the current state. Returns no clones if the snapshot that it reuses goes meanwhile.
+  private List<VmCloneOutcome> makeReusing(String vm, List<String> names, Setup setup)
+      throws IOException {
+    RegisteredVm entry = connector.catalog().requireListed(vm);
+    disks.settle(vm);
+    List<ResolvedDisk> own = disks.recordedDisks(entry);
+    String reused = own.isEmpty() ? null : snapshots.reusable(entry, own);
+    try {
+      return make(vm, reused, names, false, setup);
+    } catch (IOException | VarveException e) {
+      if (reused == null || states.has(own.getFirst(), reused)) {
+        throw e;
+      }
+      return List.of();
+    }
+  }
+
+  /// Takes the snapshot that a prepared clone is reset to. The layer that it shares with other
+  /// clones is no snapshot, so merges and compaction change it.
+  void takeStart(String vm, List<ResolvedDisk> except) throws IOException {
+    Set<String> taken = new HashSet<>();
+    for (ResolvedDisk disk : disks.recordedDisks(connector.catalog().require(vm))) {
+      taken.addAll(states.names(disk));
+    }
+    String name = FreeNames.derive(START, taken);
+    snapshotter.take(
+        vm,
+        name,
+        VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE),
+        except.stream().map(disk -> DiskAddress.parse(disk.address())).collect(Collectors.toSet()),
+        PendingRemark.takenBy(RemarkRow.Origin.CLONE));
+    new CloneOrigins(context, connector.catalog()).recordStart(vm, name);
   }
 
   private CloneOriginals originals() {
@@ -107,7 +163,13 @@ public record VmClones(
     // Refuses a definition that cannot be cloned before anything is created.
     VmCopy first =
         new VmCopy(
-            names.getFirst(), Map.of(), original.left(), List.of(), null, original.definition());
+            names.getFirst(),
+            Map.of(),
+            original.left(),
+            List.of(),
+            null,
+            original.definition(),
+            setup.network());
     boolean stored = originals().define(original.entry(), first, true).isPresent();
     if (setup.needsDefinition() && !stored) {
       throw new RefusedException(
@@ -116,6 +178,17 @@ public record VmClones(
           "Omit --start, and start them yourself.");
     }
 
+    Instant expires = setup.expires();
+    if (!stored && (expires != null || setup.network() != null)) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '"
+              + vm
+              + "' has no stored definition, so Varve cannot stop its clones or choose their"
+              + " network",
+          "Omit --expires and --network.");
+    }
+    Preparation preparation = setup.preparation();
     CloneVm.Batch batch =
         new CloneVm.Batch(
             vm,
@@ -131,7 +204,9 @@ public record VmClones(
             setup.seeds() == null ? null : newIds(names.size()),
             setup.preparation() == null ? null : newIds(original.devices().size()),
             storage.targetId(),
-            setup.instant());
+            setup.instant(),
+            expires == null ? null : expires.toString(),
+            preparation != null ? preparation.settings() : setup.seeds() != null ? "" : null);
     if (setup.seeds() != null) {
       List<String> seedNames =
           names.stream()
@@ -145,6 +220,15 @@ public record VmClones(
         original.disks().getFirst().poolDir(),
         batch,
         () -> made.addAll(make(original, batch, setup)));
+    for (VmCloneOutcome clone :
+        preparation == null || batch.independent() ? List.<VmCloneOutcome>of() : made) {
+      if (connector.catalog().id(clone.name()).isPresent()) {
+        takeStart(clone.name(), List.of());
+      }
+    }
+    if (preparation != null || batch.instant()) {
+      made.replaceAll(layers::refresh);
+    }
     return made;
   }
 
@@ -190,7 +274,14 @@ public record VmClones(
     CloneOriginal original = expected;
     if (batch.taken()) {
       operation.step("snapshot");
-      snapshotter.take(batch.vm(), batch.snapshot(), VmSnapshotSpec.AUTO);
+      snapshotter.take(
+          batch.vm(),
+          batch.snapshot(),
+          VmSnapshotSpec.AUTO,
+          Set.of(),
+          batch.independent()
+              ? PendingRemark.NONE
+              : PendingRemark.takenBy(RemarkRow.Origin.VM_CLONE));
       // Only a pull finds the disks that were attached, removed or renamed since the last one.
       if (expected.entry().isMirrored()) {
         original = originals().find(batch.vm(), batch.snapshot(), setup);
@@ -217,6 +308,7 @@ public record VmClones(
 
     Preparation preparation = setup.preparation();
     List<DiskAddress> frozen = original.snapshots(batch.snapshot());
+    setup.check().require(frozen);
     List<DiskAddress> sources =
         preparation == null ? frozen : layers.create(batch, original.disks(), frozen, preparation);
     Map<String, List<CloneOutcome>> made = new LinkedHashMap<>();
@@ -230,15 +322,22 @@ public record VmClones(
       Map<String, CloneOutcome> own = new LinkedHashMap<>();
       made.forEach((device, all) -> own.put(device, all.get(outcomes.size())));
       outcomes.add(
-          makeVm(original, batch, name, own, makeSeed(original, batch, name, setup), state));
+          makeVm(
+              original,
+              batch,
+              name,
+              own,
+              makeSeed(original, batch, name, setup),
+              state,
+              setup.network()));
     }
+    operation.step("origin");
+    new CloneOrigins(context, connector.catalog()).record(batch);
     if (preparation != null) {
       operation.deleteTemporaryDisks(batch, true);
     }
     operation.queueFlattening(batch);
-    if (preparation != null || batch.instant()) {
-      outcomes.replaceAll(layers::refresh);
-    }
+
     return batch.taken() && batch.independent() ? deleteSnapshot(batch, outcomes) : outcomes;
   }
 
@@ -325,7 +424,8 @@ public record VmClones(
       String name,
       Map<String, CloneOutcome> own,
       @Nullable CloneOutcome seed,
-      @Nullable SavedVmState state)
+      @Nullable SavedVmState state,
+      @Nullable String network)
       throws IOException {
     List<VmFile> files = copy(operation.firmware(batch.vm(), name, state));
     Map<String, Path> opens = new LinkedHashMap<>();
@@ -350,7 +450,8 @@ public record VmClones(
             original.left(),
             files,
             seed == null ? null : new VmCopy.Seed(seed.disk().file(), original.seeds()),
-            original.definition());
+            original.definition(),
+            network);
     List<VmCloneChange> changes = changes(original, copy);
     List<String> warnings = new ArrayList<>(original.warnings());
     if (files.isEmpty() && CloneVm.variablesIn(state).isPresent()) {

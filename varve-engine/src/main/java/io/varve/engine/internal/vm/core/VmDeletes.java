@@ -188,10 +188,10 @@ public record VmDeletes(
     }
   }
 
-  Map<DiskAddress, DeletePreview> preview(String vm) throws IOException {
+  Map<DiskAddress, DeletePreview> preview(String vm, boolean force) throws IOException {
     connector.catalog().requireListed(vm);
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
-    List<ResolvedDisk> own = disksOfStoppedVm(connector.catalog().require(vm));
+    List<ResolvedDisk> own = disksOf(connector.catalog().require(vm), force);
     requireNoneHeld(vm, own);
     for (ResolvedDisk disk : own) {
       DiskAddress address = DiskAddress.parse(disk.address());
@@ -203,7 +203,7 @@ public record VmDeletes(
   VmTrash.Plan plan(String vm, VmDeleteSpec spec) throws IOException {
     connector.catalog().requireListed(vm);
     RegisteredVm entry = connector.catalog().require(vm);
-    return new VmDeletePlanner(this, entry, disksOfStoppedVm(entry), spec).plan();
+    return new VmDeletePlanner(this, entry, disksOf(entry, spec.force()), spec).plan();
   }
 
   /// A disk that cannot be read can still be deleted.
@@ -237,13 +237,18 @@ public record VmDeletes(
     for (ResolvedDisk disk : disks.recordedDisks(entry)) {
       operations.drift().requireNoOverlay(disk);
     }
-    List<ResolvedDisk> own = disksOfStoppedVm(entry);
+    List<ResolvedDisk> own = disksOf(entry, spec.force());
     requireNoneHeld(vm, own);
     for (ResolvedDisk disk : own) {
-      requireUnused(vm, disk);
       requireNotShared(vm, disk);
-      diskOperations.requireDeletableWithVm(disk);
       diskOperations.requireGrace(disk, spec.grace());
+    }
+    if (spec.force() && !entry.isMirrored()) {
+      powerOff(vm, own);
+    }
+    for (ResolvedDisk disk : own) {
+      requireUnused(vm, disk);
+      diskOperations.requireDeletableWithVm(disk);
     }
     operations.requireNoGuest(own);
     if (spec.undefine()) {
@@ -291,6 +296,22 @@ public record VmDeletes(
     }
     connector.catalog().forget(vm);
     return new VmTrash.Result(plan, outcomes);
+  }
+
+  private void powerOff(String vm, List<ResolvedDisk> own) throws IOException {
+    try (VmSession session = connector.hypervisor(vm)) {
+      if (session.vm().state() == VmState.OFF) {
+        if (session.vm().managedSave() != null) {
+          VmConnector.factory(connector.catalog().require(vm).guestAddress()).discardManagedSave();
+        }
+        return;
+      }
+    } catch (VmGoneException _) {
+      // Plain QEMU that is off, or a domain that was undefined.
+      return;
+    }
+    ColdRevert.powerOff(connector, vm, own, new ArrayList<>());
+    connector.view().invalidate(vm);
   }
 
   /// Completes an interrupted delete of the disk, whose files the VM's definition may no longer
@@ -343,8 +364,9 @@ public record VmDeletes(
         "Omit --undefine.");
   }
 
-  /// Returns the writable pool disks of a VM. Refuses a VM that is running or has a managed save.
-  private List<ResolvedDisk> disksOfStoppedVm(RegisteredVm entry) throws IOException {
+  /// Returns the writable pool disks of a VM. Unless forced, refuses a VM that is running or has a
+  /// managed save.
+  List<ResolvedDisk> disksOf(RegisteredVm entry, boolean force) throws IOException {
     if (entry.isMirrored()) {
       // The VM does not use its mirrors, so it may keep running.
       connector.catalog().requireComplete(entry.name());
@@ -356,12 +378,14 @@ public record VmDeletes(
     }
     List<ResolvedDisk> own = new ArrayList<>();
     try (VmSession session = connector.hypervisor(entry.name())) {
-      if (session.vm().state() != VmState.OFF) {
+      if (!force && session.vm().state() != VmState.OFF) {
         throw new RefusedException(
-            ProblemCode.VM_RUNS, "VM '" + entry.name() + "' is running", "Shut it down first.");
+            ProblemCode.VM_RUNS,
+            "VM '" + entry.name() + "' is running",
+            "Shut it down first, or add --force to power it off.");
       }
       ManagedSave saved = session.vm().managedSave();
-      if (saved != null) {
+      if (saved != null && !force) {
         throw Machine.savedRefusal(entry.name(), saved, "the contents of its disks");
       }
       for (VmDisk disk : servedFiles.withLocal(session.vm())) {

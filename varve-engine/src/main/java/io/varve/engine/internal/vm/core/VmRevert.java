@@ -30,6 +30,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
@@ -160,6 +161,52 @@ public final class VmRevert {
       reaper.collect(disk.poolDir(), disk.disk().family(), false);
     }
     return warnings;
+  }
+
+  /// Reverts the disks of a clone that is off to layers of its template, under their locks.
+  ///
+  /// @param template its state, of which the clone gets the UEFI variables and never the TPM
+  void reset(
+      String vm,
+      List<ResolvedDisk> disks,
+      List<LayerRow> targets,
+      @Nullable SavedVmState template,
+      @Nullable String keepAs,
+      PendingRemark remark,
+      Consistency atRest)
+      throws IOException {
+    List<VmFile> variables = variables(vm, template);
+    ReturnFiles files =
+        new ReturnFiles(
+            template == null ? Map.of() : VmFileRestore.changed(variables, template),
+            keepAs == null
+                ? null
+                : (id, journalArgs) ->
+                    stateCapture.beforeRevert(id, vm, disks, journalArgs, variables, atRest));
+    revert.revertAll(disks, targets, keepAs, remark, files);
+    for (ResolvedDisk disk : disks) {
+      reaper.collect(disk.poolDir(), disk.disk().family(), false);
+    }
+  }
+
+  /// Like [#checkFiles], for [#reset].
+  void checkVariables(String vm, List<ResolvedDisk> disks, @Nullable SavedVmState template)
+      throws IOException {
+    List<VmFile> variables = variables(vm, template);
+    if (template != null && !variables.isEmpty()) {
+      new KnownDamage(context)
+          .requireIntact(disks, CloneVm.variablesIn(template).map(VmFile::file).stream().toList());
+      VmFileRestore.requireReplaceable(variables, template);
+      fileRestore.requireOwnState(vm, variables, template);
+    }
+  }
+
+  private List<VmFile> variables(String vm, @Nullable SavedVmState state) throws IOException {
+    return state == null || CloneVm.variablesIn(state).isEmpty()
+        ? List.of()
+        : fileRestore.places(vm, state).stream()
+            .filter(file -> FirmwareStore.Kind.UEFI.includes(file.name()))
+            .toList();
   }
 
   /// Refuses a reset if the VM's state files have changed since the snapshot.

@@ -14,13 +14,16 @@ import io.varve.engine.internal.access.machine.VmFirmware;
 import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmNames;
 import io.varve.engine.internal.disk.core.DeletedDisks;
+import io.varve.engine.internal.store.lifecycle.CloneRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.state.ReturnFiles;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.Plan;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.text.Names;
 import io.varve.engine.view.VmTrash;
@@ -31,6 +34,7 @@ import java.nio.file.Files;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -45,6 +49,11 @@ public record VmTrashImpl(
   @Override
   public Plan plan(String vm, VmDeleteSpec spec) {
     return Problems.guard(() -> deletes.plan(vm, spec));
+  }
+
+  @Override
+  public Map<DiskAddress, DeletePreview> preview(String vm, VmDeleteSpec spec) {
+    return Problems.guard(() -> deletes.preview(vm, spec.force()));
   }
 
   @Override
@@ -122,6 +131,13 @@ public record VmTrashImpl(
       List<RecordedDisk> disks = new ArrayList<>();
       for (RecordedDisk disk : entry.vm().recordedDisks()) {
         disks.add(new RecordedDisk(undelete(disk), disk.id()));
+      }
+      // Upkeep would delete a recovered clone again.
+      for (ResolvedDisk disk :
+          CloneVm.find(context, disks.stream().map(RecordedDisk::id).toList())) {
+        context.write(tx ->
+            CloneRow.of(tx, disk.disk(), entry.id())
+                .ifPresent(row -> row.withExpiry(null).store(tx, disk.disk())));
       }
       restoreCreatedFiles(entry);
       records.connect(entry, disks);

@@ -220,6 +220,19 @@ final class VmUndo {
     }
   }
 
+  /// True if the VM is off, and has the disks, the firmware state and the definition of a snapshot.
+  boolean equalsSnapshot(Machine machine, String name) throws IOException {
+    if (machine.runs()
+        || rollbacks.snapshots().find(machine.name(), machine.found(), name).isEmpty()) {
+      return false;
+    }
+    Spec spec = new Spec(null, false, false, false, false);
+    RevertPlan plan = rollbacks.plan(machine, name, spec);
+    return plan.refusal() == null
+        && plan.machine().found().containsAll(machine.found())
+        && name.equals(unchangedSince(machine, plan, name, spec));
+  }
+
   /// The snapshot that has everything that the revert replaces, and no other state of any disk;
   /// null if there is none.
   private @Nullable String unchangedSince(

@@ -223,13 +223,21 @@ public record VmsImpl(
   }
 
   @Override
+  public CloneLifecycleImpl lifecycle() {
+    return new CloneLifecycleImpl(this);
+  }
+
+  @Override
   public Map<DiskAddress, DeletePreview> previewDelete(String name) {
-    return Problems.guard(() -> deletes.preview(name));
+    return Problems.guard(() -> deletes.preview(name, false));
   }
 
   @Override
   public Map<DiskAddress, DeleteOutcome> delete(String name, VmDeleteSpec spec) {
-    return Problems.guard(() -> deletes.delete(name, spec).disks());
+    Map<DiskAddress, DeleteOutcome> outcomes =
+        Problems.guard(() -> deletes.delete(name, spec).disks());
+    lifecycle().deleteUnusedSnapshots();
+    return outcomes;
   }
 
   @Override

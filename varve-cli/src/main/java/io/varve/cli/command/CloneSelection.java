@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.vm.CloneOrigin;
+import io.varve.api.vm.ListVms;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmOperations;
+import io.varve.cli.UsageException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Resolves an argument that names VMs with commas between them, in which a pattern selects only
+/// clones.
+final class CloneSelection {
+  private CloneSelection() {}
+
+  static boolean hasPattern(String text) {
+    return text.contains("*") || text.contains("?");
+  }
+
+  /// A match is returned as `NAME#ID`, so that a later VM of that name is not affected.
+  ///
+  /// @throws UsageException if a pattern matches no clone
+  static List<String> of(Session session, String text) {
+    if (!hasPattern(text)) {
+      return VmListArgument.of(session, text).vms();
+    }
+    Map<String, String> selected = new LinkedHashMap<>();
+    for (String part : text.split(",", -1)) {
+      List<Vm> clones = hasPattern(part) ? clones(session, part, _ -> true) : List.of();
+      if (!hasPattern(part)) {
+        selected.putIfAbsent(part, part);
+      } else if (clones.isEmpty()) {
+        throw new UsageException(
+            "no clone matches '%s'".formatted(part),
+            "see the clones with varve vm list; name any other VM in full");
+      }
+      clones.forEach(vm -> selected.put(vm.name(), withId(vm)));
+    }
+    return List.copyOf(selected.values());
+  }
+
+  static List<Vm> clones(Session session, @Nullable String pattern, Predicate<CloneOrigin> filter) {
+    return session.call(VmOperations.LIST, new ListVms(pattern, null, null, null)).vms().stream()
+        .filter(vm -> vm.origin() != null && filter.test(vm.origin()))
+        .toList();
+  }
+
+  static String withId(Vm vm) {
+    return vm.id() == null ? vm.name() : vm.name() + "#" + vm.id();
+  }
+
+  /// Runs a request for each VM, and names those that are left if one fails.
+  ///
+  /// @param done receives each result at once
+  static <R> List<R> forEach(
+      List<String> vms, String participle, Function<String, R> request, Consumer<R> done) {
+    List<R> results = new ArrayList<>();
+    for (String vm : vms) {
+      try {
+        results.add(request.apply(vm));
+      } catch (ApiException e) {
+        Problem problem = e.problem();
+        String rest =
+            vms.stream()
+                .skip(results.size())
+                .map(each -> each.replaceFirst("#.*", ""))
+                .collect(Collectors.joining(", "));
+        throw vms.size() == 1
+            ? e
+            : new ApiException(
+                Problem.of(
+                    problem.status(),
+                    problem.code(),
+                    "%s; not %s: %s".formatted(problem.detail(), participle, rest),
+                    problem.cure()),
+                e);
+      }
+      done.accept(results.getLast());
+    }
+    return results;
+  }
+}

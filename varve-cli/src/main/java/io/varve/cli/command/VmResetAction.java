@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.vm.ResetVm;
+import io.varve.api.vm.Vm;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmReset;
+import io.varve.cli.UsageException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/// `varve vm reset`.
+@Command(
+    name = "reset",
+    description = {
+      "Returns clones to their template's snapshot, or moves them to another one.",
+      "A clone keeps its name, UUID, addresses, seed, hardware, protection and snapshots. A running"
+          + " guest is powered off and started again. The current state is kept for 24 hours if it"
+          + " has changes, and the output has the command that undoes the reset.",
+      "",
+      "Disks that were added to the clone, or are marked snapshot='no', stay as they are. Only a"
+          + " fast clone can be reset, and only while that snapshot exists.",
+    },
+    footerHeading = "%nExamples:%n",
+    footer = {
+      "  varve vm reset alice",
+      "  varve vm reset alice --to gold@mar --exclude vdb",
+      "  varve vm reset --all --to gold@mar --yes",
+    })
+final class VmResetAction extends Action {
+  @Parameters(
+      arity = "0..1",
+      paramLabel = "VM[,VM...]",
+      description = "the clones; * and ? are wildcards")
+  @Nullable String what;
+
+  @Option(
+      names = "--to",
+      paramLabel = "TEMPLATE@SNAP",
+      description = "move them to this version of their template")
+  @Nullable String to;
+
+  @Option(names = "--all", description = "with --to: all fast clones of that template")
+  boolean all;
+
+  @Option(
+      names = "--exclude",
+      paramLabel = "DEVICE",
+      split = ",",
+      description = "leave the disk on this device as it is")
+  List<String> exclude = new ArrayList<>();
+
+  @Mixin RevertText.Keeping keeping = new RevertText.Keeping();
+
+  @Option(
+      names = {"-n", "--dry-run"},
+      description = "show what would be reset, and change nothing")
+  boolean dryRun;
+
+  @Override
+  void run(Session session) throws IOException {
+    keeping.check();
+    List<String> vms = select(session);
+    boolean single = vms.size() == 1 && what != null && !CloneSelection.hasPattern(what);
+    // No clone changes unless all can.
+    List<VmReset> plans =
+        single && !dryRun && !session.asks()
+            ? List.of()
+            : vms.stream()
+                .map(vm -> session.call(VmOperations.PREVIEW_RESET, request(vm)))
+                .toList();
+    List<VmReset> results = plans;
+    if (dryRun) {
+      plans.forEach(plan -> session.also(planned(plan)));
+    } else if (isConfirmed(session, plans)) {
+      results =
+          CloneSelection.forEach(
+              vms,
+              "reset",
+              vm -> session.call(VmOperations.RESET, request(vm)),
+              done -> session.also(lines(done)));
+    } else {
+      return;
+    }
+    session.answer(single ? results.getFirst() : Map.of("vms", results), List.of());
+  }
+
+  private List<String> select(Session session) {
+    if (what != null && !all) {
+      return CloneSelection.of(session, what);
+    }
+    if (what != null || !all || to == null) {
+      throw new UsageException(
+          "give either VMs, or --all with --to", "for example: varve vm reset --all --to gold@mar");
+    }
+    String template = VmSnapshots.Point.of(to, null).vm();
+    List<Vm> clones =
+        CloneSelection.clones(
+            session, null, origin -> origin.linked() && template.equals(origin.template()));
+    if (clones.isEmpty()) {
+      throw new UsageException(
+          "VM '%s' has no fast clones".formatted(template), "see the clones with varve vm list");
+    }
+    return clones.stream().map(CloneSelection::withId).toList();
+  }
+
+  private ResetVm request(String vm) {
+    return new ResetVm(vm, to, exclude, keeping.keepAs, keeping.discard);
+  }
+
+  /// As in a revert, only a restart or a loss needs a confirmation.
+  private boolean isConfirmed(Session session, List<VmReset> plans) throws IOException {
+    if (!session.asks()
+        || (!keeping.discard
+            && plans.stream().noneMatch(plan -> plan.restarts() || plan.undoObstacle() != null))) {
+      return true;
+    }
+    return session.confirmed(
+        plans.stream()
+            .map(plan ->
+                "Resets VM %s to %s%s.%s"
+                    .formatted(
+                        plan.vm(),
+                        version(plan),
+                        plan.restarts() ? ", and restarts it" : "",
+                        plan.undoObstacle() != null
+                            ? " Its changes are lost: " + plan.undoObstacle() + "."
+                            : keeping.discard ? " Its changes are lost." : ""))
+            .collect(Collectors.joining(" ")));
+  }
+
+  private static String version(VmReset reset) {
+    return Objects.requireNonNullElse(reset.version(), "its first state");
+  }
+
+  private static List<String> planned(VmReset plan) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        "vm %s: would be reset to %s; %s"
+            .formatted(
+                plan.vm(),
+                version(plan),
+                plan.restarts() ? "the guest would restart" : "it would stay off"));
+    lines.add("  disks: " + String.join(", ", plan.disks()));
+    if (!plan.keptDisks().isEmpty()) {
+      lines.add("  would keep: " + String.join(", ", plan.keptDisks()));
+    }
+    if (plan.undoObstacle() != null) {
+      lines.add("  its changes would be lost: " + plan.undoObstacle());
+    }
+    return lines;
+  }
+
+  private static List<String> lines(VmReset done) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        "vm %s: at %s, %s"
+            .formatted(done.vm(), version(done), done.restarts() ? "running" : "off"));
+    if (!done.keptDisks().isEmpty()) {
+      lines.add("  kept: " + String.join(", ", done.keptDisks()));
+    }
+    if (done.undoSnapshot() != null) {
+      lines.add(
+          "  to undo: varve vm revert %s@%s%s"
+              .formatted(done.vm(), done.undoSnapshot(), done.restarts() ? " --restart" : ""));
+    }
+    return lines;
+  }
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.core;
+
+import io.varve.engine.CloneLifecycle;
+import io.varve.engine.Pause;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.store.lifecycle.CloneRow;
+import io.varve.engine.internal.store.pool.EngineCall;
+import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.VmCloneOutcome;
+import io.varve.engine.model.VmCloneSpec;
+import io.varve.engine.model.VmResetSpec;
+import io.varve.engine.view.CloneUpkeep;
+import io.varve.engine.view.VmOrigin;
+import io.varve.engine.view.VmResetOutcome;
+import io.varve.engine.view.VmTemplates;
+import io.varve.engine.vm.VmFactory;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.UUID;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Implements [CloneLifecycle] and [CloneUpkeep].
+public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUpkeep {
+  private static final Duration POLL = Duration.ofMillis(250);
+
+  /// An agent may start before the network has.
+  private static final Duration ADDRESS_PATIENCE = Duration.ofSeconds(20);
+
+  private CloneOrigins rows() {
+    return new CloneOrigins(vms.context(), vms.connector().catalog());
+  }
+
+  private CloneSnapshots snapshots() {
+    return new CloneSnapshots(vms.context(), vms.rollbacks());
+  }
+
+  @Override
+  public List<VmCloneOutcome> create(
+      String vm, @Nullable String snapshot, List<String> names, VmCloneSpec spec) {
+    return vms.clones()
+        .clone(
+            vm,
+            snapshot,
+            names,
+            spec.full(),
+            VmTemplates.Setup.EXACT_COPY.withOptions(
+                spec.expires(), spec.network(), VmTemplates.GuestCheck.NONE));
+  }
+
+  @Override
+  public SortedMap<String, VmOrigin> origins() {
+    return Problems.guard(() -> EngineCall.withCachedRows(() -> rows().all()));
+  }
+
+  @Override
+  public void start(String vm) {
+    new HypervisorsImpl(vms.context(), vms.connector(), vms.disks()).start(vm);
+  }
+
+  @Override
+  public void isolate(String vm) {
+    Problems.guard(() -> {
+      new CloneIsolation(vms.context(), vms.connector()).afterCreation(vm);
+      return true;
+    });
+  }
+
+  @Override
+  public List<String> awaitAddresses(String vm, Duration timeout) {
+    return Problems.guard(() -> {
+      VmFactory guest = VmConnector.factory(vms.connector().catalog().require(vm).guestAddress());
+      long began = System.nanoTime();
+      Duration firstAnswer = null;
+      while (true) {
+        VmFactory.Presence now = guest.presence();
+        Duration waited = Duration.ofNanos(System.nanoTime() - began);
+        boolean late = waited.compareTo(timeout) >= 0;
+        if (now.answers() && firstAnswer == null) {
+          firstAnswer = waited;
+        }
+        if (!now.addresses().isEmpty()
+            || (firstAnswer != null
+                && (late
+                    || !now.connected()
+                    || waited.minus(firstAnswer).compareTo(ADDRESS_PATIENCE) > 0))) {
+          return now.addresses();
+        }
+        if (late) {
+          throw new RefusedException(
+              ProblemCode.VM_REFUSED,
+              "VM '%s' has no lease, and no guest agent has answered in time".formatted(vm),
+              "Look at its console, or wait longer. On a network without libvirt's DHCP, the guest"
+                  + " needs qemu-guest-agent.");
+        }
+        vms.context().config().progress().progress("wait", 0, 0);
+        Pause.REAL.pause(POLL);
+      }
+    });
+  }
+
+  @Override
+  public VmResetOutcome reset(String vm, VmResetSpec spec) {
+    VmResetOutcome outcome =
+        reset(
+            vm,
+            spec,
+            false,
+            _ -> {
+              throw new RefusedException(
+                  ProblemCode.NOT_ALLOWED_HERE,
+                  "another version of VM '%s' needs virt-sysprep".formatted(vm),
+                  "Use the command line or the HTTP API.");
+            });
+    deleteUnusedSnapshots();
+    return outcome;
+  }
+
+  @Override
+  public VmResetOutcome reset(
+      String vm,
+      VmResetSpec spec,
+      boolean dryRun,
+      Function<String, VmTemplates.Preparation> preparations) {
+    return Problems.guard(() -> VmReset.run(vms, vm, spec, dryRun, preparations));
+  }
+
+  @Override
+  public void setExpiry(String vm, @Nullable Instant time) {
+    Problems.guard(() -> {
+      vms.connector().catalog().requireListed(vm);
+      if (expiry(vm).isEmpty()) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "VM '%s' does not expire, and only a new clone can get an expiry".formatted(vm),
+            "To delete it now: varve vm delete " + vm);
+      }
+      VmClones.requireFuture(vms.context(), time);
+      rows().update(vm, (_, row) -> row.withExpiry(time));
+      return true;
+    });
+  }
+
+  @Override
+  public Optional<Instant> expiry(String vm) {
+    return Problems.guard(() -> Optional.ofNullable(CloneOrigins.expiry(rows().rows(vm).values())));
+  }
+
+  @Override
+  public void dedicate(String vm, String snapshot) {
+    Problems.guard(() -> {
+      snapshots().dedicate(vm, snapshot);
+      return true;
+    });
+  }
+
+  @Override
+  public List<UUID> deleteUnusedSnapshots() {
+    return Problems.guard(() -> snapshots().deleteUnused(vms.deletes()));
+  }
+
+  @Override
+  public List<String> addedDisks(String vm) {
+    return Problems.guard(() -> {
+      List<ResolvedDisk> disks = vms.deletes().disksOf(vms.connector().catalog().require(vm), true);
+      UUID id = vms.connector().catalog().id(vm).orElse(null);
+      return disks.stream()
+          .filter(disk -> vms.context().read(tx -> CloneRow.of(tx, disk.disk(), id)).isEmpty())
+          .map(ResolvedDisk::address)
+          .toList();
+    });
+  }
+}

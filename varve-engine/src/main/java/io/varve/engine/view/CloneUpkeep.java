@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.view;
+
+import io.varve.engine.model.VmResetSpec;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.Function;
+
+/// The operations on clones that only Varve's own commands need. Thread-safe.
+public interface CloneUpkeep {
+  /// Like [io.varve.engine.CloneLifecycle#reset].
+  ///
+  /// @param preparations creates one from its [VmTemplates.Preparation#settings]
+  VmResetOutcome reset(
+      String vm,
+      VmResetSpec spec,
+      boolean dryRun,
+      Function<String, VmTemplates.Preparation> preparations);
+
+  /// Sets the links of an exact copy down that has never run, if its original is on its network.
+  void isolate(String vm);
+
+  /// Makes a snapshot that was taken for clones go with the last of them.
+  void dedicate(String vm, String snapshot);
+
+  /// Deletes the snapshots that were taken for clones, and have none left. A failure is a warning.
+  ///
+  /// @return the queued merges
+  List<UUID> deleteUnusedSnapshots();
+
+  /// When a clone expires; empty for any other VM.
+  Optional<Instant> expiry(String vm);
+
+  /// The addresses of the writable disks that a clone has gained since its creation.
+  List<String> addedDisks(String vm);
+}
