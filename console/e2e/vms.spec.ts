@@ -137,6 +137,37 @@ test("asks for the memory that libvirt needs with two hosts", async ({ page }) =
   for (const host of ["one", "two"]) await site.varve("pool", "remove-host", "main", host);
 });
 
+test("resets a clone to another version, changes its expiry and deletes it", async ({ page }) => {
+  await libvirt.define("gold");
+  await site.varve("vm", "adopt", `${libvirt.uri}#gold`, "--pool", "main");
+  await site.varve("vm", "snapshot", "gold@jan");
+  await page.goto(`${origin}/vms/gold`);
+  await snapshot(page, "jan").check();
+  await button(page, "Clone").click();
+  await dialog(page).getByLabel("Expires").fill("2h");
+  await page.getByLabel("Start after cloning").check();
+  await submit(page);
+  await site.varve("vm", "snapshot", "gold@feb");
+
+  await page.goto(`${origin}/vms/gold-clone`);
+  await expect(page.getByText("@jan, which is outdated. It is stopped and deleted")).toBeVisible();
+  await choose(page, "Reset clone", "More actions for gold-clone");
+  await dialog(page).getByLabel("Version").selectOption("gold@feb");
+  await plan(page, "powered off and started again");
+  await submit(page);
+  await expect(page.getByText("@feb, which is its newest version")).toBeVisible();
+
+  await choose(page, "Change expiry", "More actions for gold-clone");
+  await dialog(page).getByLabel("Expires").fill("never");
+  await submit(page);
+  await expect(page.getByText("It is stopped and deleted")).toBeHidden();
+
+  await choose(page, "Delete VM", "More actions for gold-clone");
+  await expect(dialog(page)).toContainText("powered off first");
+  await submit(page);
+  expect(await libvirt.virsh("list", "--all")).not.toContain("gold-clone");
+});
+
 test("clones a VM with cloud-init", async ({ page }) => {
   await libvirt.define("debian");
   await site.varve("vm", "adopt", `${libvirt.uri}#debian`, "--pool", "main");

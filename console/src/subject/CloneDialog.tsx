@@ -59,11 +59,17 @@ export function CloneDialog({
   const targetPool = (vm && (full ? chosenPool : picked && backup?.name)) || undefined;
   const [continueSeries, continueInput] = useFlag();
   const identity = useCloneIdentity();
+  const [expires, expiresInput] = useText("");
+  const [network, networkInput] = useText("");
+  const [waits, waitsInput] = useFlag();
+  const waitFor = waits && identity.body.start ? "5min" : undefined;
+  const life = { expires: expires || undefined, network: network || undefined, waitFor };
   const countable = Boolean(vm) || !full;
   const many = countable && Number(number) > 1 ? Number(number) : undefined;
 
   async function send(): Promise<{
     created?: string | undefined;
+    addresses?: string[];
     warnings?: string[] | undefined;
   }> {
     const params = { path: snapshotPath(disk, target) };
@@ -71,11 +77,23 @@ export function CloneDialog({
       const { clones, warnings } = await result(
         longApi.POST("/vms/{vm}/snapshots/{snapshot}/clones", {
           params: { path: { vm: vm.name, snapshot: target } },
-          body: { name, full, instant, targetPool, count: many, continueSeries, ...identity.body },
+          body: {
+            name,
+            full,
+            instant,
+            targetPool,
+            count: many,
+            continueSeries,
+            ...identity.body,
+            ...life,
+          },
         }),
       );
       return {
         created: clones[0]?.name,
+        addresses: clones.flatMap(({ name, guestAddresses }) =>
+          guestAddresses?.length ? [` ${name} has ${guestAddresses[0]}.`] : [],
+        ),
         warnings: [...(warnings ?? []), ...clones.flatMap((clone) => clone.warnings)],
       };
     }
@@ -85,9 +103,11 @@ export function CloneDialog({
   }
 
   async function run() {
-    const { created = name, warnings } = await send();
+    const { created = name, addresses = [], warnings } = await send();
     return {
-      text: many ? `Created ${count(many, "clone")}.` : `Created the clone ${created}.`,
+      text:
+        (many ? `Created ${count(many, "clone")}.` : `Created the clone ${created}.`) +
+        addresses.join(""),
       warnings,
     };
   }
@@ -103,7 +123,10 @@ export function CloneDialog({
     option("--pool", targetPool),
     option("--count", many?.toString()),
     continueSeries && "--continue",
+    option("--expires", life.expires),
+    option("--network", life.network),
     identity.words,
+    waitFor && "--wait",
   );
   return (
     <ActionDialog
@@ -168,7 +191,28 @@ export function CloneDialog({
           {...continueInput}
         />
       )}
-      {vm && identity.inputs}
+      {vm && (
+        <>
+          <TextInput
+            label="Expires"
+            description="Such as 2h or 7d. Upkeep then stops and deletes the clones."
+            placeholder="Never"
+            name="expires"
+            {...expiresInput}
+          />
+          <TextInput
+            label="Connect to"
+            description="A libvirt network, or “none”."
+            placeholder="The same as the original"
+            name="network"
+            {...networkInput}
+          />
+          {identity.inputs}
+          {identity.body.start && (
+            <Checkbox label="Wait for its address" name="waitFor" {...waitsInput} />
+          )}
+        </>
+      )}
     </ActionDialog>
   );
 }

@@ -12,7 +12,7 @@ import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { DeletePreview, previewQuery } from "./DeletePreview";
-import { disksOf, hasBackupsOnly, usePool } from "./subject";
+import { disksOf, hasBackupsOnly, isRunning, usePool } from "./subject";
 import { address, type Part, recoverVm, reference, undeleteDisk, undeleteSnapshots } from "./undo";
 
 const DISK = "/pools/{pool}/disks/{disk}";
@@ -174,12 +174,16 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   const [chosen, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
   const path = { vm: vm.name };
   const unregisters = hasBackupsOnly(vm);
+  const force = (Boolean(vm.origin) && isRunning({ vm })) || undefined;
   const what = vm.mirrored ? `the mirrors of ${vm.name}` : vm.name;
   const query = useQuery({
     queryKey: ["delete-vm-preview", vm.name],
     gcTime: 0,
     queryFn: () =>
-      resultWith("previews", api.DELETE(VM_DISKS, { params: { path, query: { dryRun: true } } })),
+      resultWith(
+        "previews",
+        api.DELETE(VM_DISKS, { params: { path, query: { dryRun: true, force } } }),
+      ),
   });
   // Unlike an explicit grace period, the default one ends early if space is short.
   const grace = chosen !== "none" && query.data?.recoverableSeconds ? undefined : chosen;
@@ -187,7 +191,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   async function run() {
     const done = await resultWith(
       "deletions",
-      longApi.DELETE(VM_DISKS, { params: { path, query: { grace } } }),
+      longApi.DELETE(VM_DISKS, { params: { path, query: { grace, force } } }),
     );
     if (done.failure)
       return {
@@ -218,13 +222,14 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
       }
       submitLabel="Delete"
       destructive
-      command={command("vm delete", vm.name, option("--grace", grace))}
+      command={command("vm delete", vm.name, option("--grace", grace), force && "--force")}
       ready={query.isSuccess}
       run={run}
     >
       <Loaded query={query}>
         {({ previews, memoryBytes, excluded, ended, undefines }) => (
           <>
+            {force && <Note tone="warn">It is running, and is powered off first.</Note>}
             {vm.mirrored && <Note tone="info">The VM and its own disks are not changed.</Note>}
             <Note tone="bad">
               {unregisters

@@ -15,9 +15,11 @@ import { perform } from "../ui/notices";
 import { DeleteVmDialog } from "./DeleteDialog";
 import { FlattenVmDialog } from "./FlattenVmDialog";
 import { RenameVmDialog } from "./RenameVmDialog";
+import { ResetVmDialog } from "./ResetVmDialog";
 import { StopVmDialog } from "./StopVmDialog";
 import { hasBackupsOnly, isRunning } from "./subject";
 import { TakeButton } from "./TakeDialog";
+import { VmExpiryDialog } from "./VmExpiryDialog";
 
 type Vm = Schemas["Vm"];
 
@@ -102,6 +104,14 @@ export function VmActions({ vm, disk, protection }: Props) {
         {disk && !vm.mirrored && (
           <ActionItem dialog={<FlattenVmDialog vm={name} />}>Flatten</ActionItem>
         )}
+        {vm.origin?.linked && (
+          <ActionItem dialog={<ResetVmDialog vm={name} origin={vm.origin} />}>
+            Reset clone
+          </ActionItem>
+        )}
+        {vm.origin?.expires && (
+          <ActionItem dialog={<VmExpiryDialog vm={name} />}>Change expiry</ActionItem>
+        )}
         <Menu.Divider />
         {isSetUp && (
           <ActionItem destructive needs="admin" dialog={<UnprotectDialog vm={name} />}>
@@ -115,7 +125,7 @@ export function VmActions({ vm, disk, protection }: Props) {
         )}
         <ActionItem
           destructive
-          blocked={running && !vm.mirrored && "Stop it first."}
+          blocked={running && !vm.mirrored && !vm.origin && "Stop it first."}
           dialog={<DeleteVmDialog vm={vm} />}
         >
           {hasBackupsOnly(vm) ? "Unregister" : vm.mirrored ? "Delete its mirrors" : "Delete VM"}

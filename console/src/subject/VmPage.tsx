@@ -15,6 +15,7 @@ import { ActionButton } from "../ui/ActionButton";
 import { Card, PageTitle } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
+import { CloneFamily } from "./CloneFamily";
 import { SubjectTabs } from "./SubjectTabs";
 import { disksOf, hasBackupsOnly } from "./subject";
 import { StatusTag } from "./tags";
@@ -86,6 +87,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
                 {excluded.map((each) => each.source).join(", ")}
               </Note>
             )}
+            <CloneFamily vm={vm} />
             <Loaded query={status}>
               {({ row, attention }) => (
                 <>

@@ -22,4 +22,20 @@ has web-seed "$(here disk list)"
 here vm snapshot web@new
 identity=$(here snapshot files web@new /etc/machine-id --stdout)
 [ -z "$identity" ]
+
+# A reset keeps that identity, and another version is prepared too.
+virsh -q destroy web
+here disk write debian 15M --pattern 7 --length 4K
+here vm snapshot debian@v2
+here disk write web 14M --pattern 9 --length 4K
+here vm reset web
+cmp <(here disk read web 0 16M) <(here disk read web@origin 0 16M)
+varve vm reset web --to debian@v2
+here vm reset web
+here vm snapshot web@moved
+identity=$(here snapshot files web@moved /etc/machine-id --stdout)
+[ -z "$identity" ]
+cmp <(here disk read web 15M 4K) <(here disk read debian 15M 4K)
+has 'clone of debian@v2, newest' "$(here vm show web)"
+here doctor
 echo 'the service works'

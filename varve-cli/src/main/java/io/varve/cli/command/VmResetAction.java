@@ -2,9 +2,12 @@
 package io.varve.cli.command;
 
 import io.varve.api.vm.ResetVm;
+import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
 import io.varve.api.vm.VmReset;
+import io.varve.api.vm.VmStatus;
 import io.varve.cli.UsageException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -92,6 +95,33 @@ final class VmResetAction extends Action {
       return;
     }
     session.answer(single ? results.getFirst() : Map.of("vms", results), List.of());
+  }
+
+  /// Runs a revert of a clone to the snapshot that it was cloned from, which is a reset.
+  ///
+  /// @return false if the revert asks for anything else
+  static boolean runIfOrigin(Session session, RevertVm revert, boolean dryRun) throws IOException {
+    Vm vm = session.call(VmOperations.SHOW_WITHOUT_SPACE, new VmRequest(revert.vm())).vm();
+    if (vm.origin() == null
+        || !revert.snapshot().equals(vm.origin().snapshot())
+        || revert.resume()
+        || revert.restoreDefinition()
+        || revert.fetchFrom() != null
+        || vm.snapshots().stream().anyMatch(own -> own.name().equals(revert.snapshot()))) {
+      return false;
+    }
+    if (vm.status() != VmStatus.OFF && !revert.restart()) {
+      throw new UsageException(
+          "VM '%s' is not off".formatted(vm.name()),
+          "add --restart, or run: varve vm reset " + vm.name());
+    }
+    VmResetAction reset = new VmResetAction();
+    reset.what = revert.vm();
+    reset.keeping.keepAs = revert.keepAs();
+    reset.keeping.discard = revert.discard();
+    reset.dryRun = dryRun;
+    reset.run(session);
+    return true;
   }
 
   private List<String> select(Session session) {

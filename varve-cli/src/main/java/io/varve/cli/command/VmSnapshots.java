@@ -396,6 +396,16 @@ final class VmSnapshots {
               .exclude(exclude)
               .allowDamage(allowDamage)
               .build();
+      try {
+        revert(session, request);
+      } catch (ApiException e) {
+        if (!e.is("snapshot-not-found") || !VmResetAction.runIfOrigin(session, request, dryRun)) {
+          throw e;
+        }
+      }
+    }
+
+    private void revert(Session session, RevertVm request) throws IOException {
       if (dryRun) {
         preview(session, request);
         return;
@@ -404,7 +414,7 @@ final class VmSnapshots {
         return;
       }
       RevertedVm reverted = session.call(VmOperations.REVERT, request);
-      session.answer(reverted, lines(session, List.of(reverted), point.snapshot()));
+      session.answer(reverted, lines(session, List.of(reverted), request.snapshot()));
       JobText.finish(session, reverted.jobResults(), background);
     }
 

@@ -5,13 +5,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.vm.ResetVm;
 import io.varve.api.vm.VmOperations;
+import io.varve.engine.CloneLifecycle;
+import io.varve.engine.Varve;
+import io.varve.engine.model.VmCloneSpec;
+import io.varve.engine.model.VmResetSpec;
+import io.varve.engine.view.VmOrigin;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -149,7 +158,7 @@ class CloneResetIT {
     vms.follow(vms.ok("vm reset alice --to gold@v2"), "to undo");
     vms.write("alice");
 
-    assertThat(vms.ok("vm reset alice")).contains("at gold@v1");
+    assertThat(vms.ok("vm revert alice@v1")).contains("at gold@v1");
     MirrorBed.assertEqual(vms.contents("alice"), first);
   }
 
@@ -185,6 +194,23 @@ class CloneResetIT {
     assertThat(vms.fails("vm reset alice --exclude vdx --yes")).contains("vdx");
     assertThat(vms.fails("vm reset alice --to gold@v9 --yes")).contains("v9");
     assertThat(bed.qemuPid("alice")).isEqualTo(process);
+  }
+
+  @Test
+  void aJavaProgramClonesAndResets() throws IOException {
+    List<byte[]> first = version("v1");
+    try (Varve varve = Varve.open(vms.host.config())) {
+      CloneLifecycle clones = varve.vms().lifecycle();
+      Instant expires = Instant.now().plus(Duration.ofDays(3)).truncatedTo(ChronoUnit.SECONDS);
+      clones.create(
+          "gold", "v1", List.of("alice"), new VmCloneSpec(false, expires, VmCloneSpec.NO_NETWORK));
+      vms.write("alice");
+
+      assertThat(clones.reset("alice", VmResetSpec.PLAIN).undo().isNew()).isTrue();
+      assertThat(clones.origins())
+          .containsOnly(Map.entry("alice", new VmOrigin("gold", "v1", true, true, expires)));
+    }
+    MirrorBed.assertEqual(vms.contents("alice"), first);
   }
 
   @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.ops.io.Folders;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Restic;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -96,6 +97,31 @@ class SafeDefaultsIT {
     vms.follow(refusal, "Release it first");
     nights(1);
     assertThat(bed.names("usb", "web")).hasSize(3).doesNotContain(first);
+  }
+
+  @Test
+  void aCopyOfAVmFailsForADiskInNoPoolUntilThatIsExcluded() throws IOException {
+    vms.define("web");
+    vms.ok("vm adopt " + vms.address("web"));
+    String added = MirrorBed.disk(vms.image("added.qcow2", "-f qcow2 %s 1M"), "vdc");
+    vms.edit("web", xml -> xml.replace("</devices>", added + "</devices>"));
+
+    String failure = vms.fails("backup create vm:web usb");
+
+    assertThat(failure).contains("vdc");
+    assertThat(bed.names("usb", "web")).hasSize(1);
+    vms.follow(failure, "Or leave it out");
+    vms.ok("backup create vm:web usb");
+  }
+
+  @Test
+  void aDriveGetsNoSecondName() throws IOException {
+    assertThat(
+            vms.fails(
+                "repo add twin %s --password-file %s"
+                    .formatted(bed.host.folder.resolve("usb"), bed.host.secret(Restic.PASSWORD))))
+        .contains("already added as repository 'usb'");
+    assertThat(vms.ok("repo list")).doesNotContain("twin");
   }
 
   private void assertRefused(String command, String text) {

@@ -10,7 +10,6 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.DiskChanges;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import java.io.IOException;
-import java.util.List;
 import java.util.SequencedMap;
 import java.util.UUID;
 
@@ -35,7 +34,9 @@ record CloneIsolation(Context context, VmConnector connector) {
                     .flatMap(version -> tx.snapshotOfLayer(version.snapshot())))
             .orElse(null);
     if (start != null && DiskChanges.equalsSnapshot(context, first, start)) {
-      for (RegisteredVm original : connector.catalog().having(List.of(start.disk()))) {
+      RegisteredVm original =
+          new CloneOrigins(context, connector.catalog()).owner(start.disk()).orElse(null);
+      if (original != null) {
         apply(vm, original);
       }
     }

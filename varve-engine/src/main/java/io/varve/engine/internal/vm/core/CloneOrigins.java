@@ -5,6 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.machine.RecordedDisk;
+import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.store.lifecycle.CloneRow;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
@@ -94,6 +95,18 @@ record CloneOrigins(Context context, VmCatalog catalog) {
       context.read(tx -> CloneRow.of(tx, disk.disk(), id)).ifPresent(row -> rows.put(disk, row));
     }
     return rows;
+  }
+
+  /// The VM of this home that has a disk, or has it as a mirror.
+  Optional<RegisteredVm> owner(UUID disk) throws IOException {
+    List<RegisteredVm> users = catalog.having(List.of(disk));
+    return users.isEmpty()
+        ? catalog.all().stream()
+            .filter(vm ->
+                vm.isMirrored()
+                    && vm.recordedDisks().stream().anyMatch(each -> disk.equals(each.id())))
+            .findFirst()
+        : Optional.of(users.getFirst());
   }
 
   private List<ResolvedDisk> disks(String vm) throws IOException {

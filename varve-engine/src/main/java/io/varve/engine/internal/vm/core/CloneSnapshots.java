@@ -2,6 +2,8 @@
 package io.varve.engine.internal.vm.core;
 
 import io.varve.engine.CancelledException;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
@@ -23,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// The snapshots that Varve takes only to clone a VM's current state. One is reused while the VM is
@@ -75,11 +78,9 @@ public record CloneSnapshots(Context context, VmRollbacksImpl rollbacks) {
     Set<Map.Entry<String, String>> unused = new LinkedHashSet<>();
     for (PoolRow pool : context.respondingPools()) {
       for (SnapshotRow row : unusedIn(pool)) {
-        rollbacks
-            .connector()
-            .catalog()
-            .having(List.of(row.disk()))
-            .forEach(vm -> unused.add(Map.entry(vm.name(), row.name())));
+        new CloneOrigins(context, rollbacks.connector().catalog())
+            .owner(row.disk())
+            .ifPresent(vm -> unused.add(Map.entry(vm.name(), row.name())));
       }
     }
     List<UUID> jobs = new ArrayList<>();
@@ -122,27 +123,26 @@ public record CloneSnapshots(Context context, VmRollbacksImpl rollbacks) {
     if (isBeingCloned(snapshot)) {
       return List.of();
     }
-    return rollbacks
-        .operations()
-        .includingMirrors()
-        .onDisks(
-            rollbacks.disks().of(vm).addresses(),
-            _ -> {
-              List<VmSnapshot.Member> members = members(vm, snapshot);
-              if (members.isEmpty()
-                  || isBeingCloned(snapshot)
-                  || !context.read(tx ->
-                      members.stream()
-                          .allMatch(member ->
-                              tx.snapshot(member.disk().disk().id(), member.name())
-                                  .filter(row -> isUnused(tx, member.disk().disk().pool(), row))
-                                  .isPresent()))) {
-                return List.of();
-              }
-              return deletes.deleteState(vm, snapshot, Duration.ZERO).values().stream()
-                  .flatMap(outcome -> outcome.jobs().stream())
-                  .toList();
-            });
+    Predicate<List<VmSnapshot.Member>> unused =
+        members ->
+            !isBeingCloned(snapshot)
+                && context.read(tx ->
+                    members.stream()
+                        .allMatch(member ->
+                            tx.snapshot(member.disk().disk().id(), member.name())
+                                .filter(row -> isUnused(tx, member.disk().disk().pool(), row))
+                                .isPresent()));
+    try {
+      return deletes.deleteState(vm, snapshot, Duration.ZERO, unused).values().stream()
+          .flatMap(outcome -> outcome.jobs().stream())
+          .toList();
+    } catch (NotFoundException e) {
+      // The delete of another clone was faster.
+      if (e.code() == ProblemCode.SNAPSHOT_NOT_FOUND) {
+        return List.of();
+      }
+      throw e;
+    }
   }
 
   private boolean isBeingCloned(String snapshot) {

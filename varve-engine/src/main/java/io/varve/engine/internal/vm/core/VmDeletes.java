@@ -59,6 +59,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -115,6 +116,13 @@ public record VmDeletes(
   /// Deletes the members of a snapshot that still exist, also on disks that have left the VM.
   Map<DiskAddress, DeleteOutcome> deleteState(String vm, String snapshot, @Nullable Duration grace)
       throws IOException {
+    return deleteState(vm, snapshot, grace, _ -> true);
+  }
+
+  /// @param condition is checked under the locks; nothing is deleted unless it holds
+  Map<DiskAddress, DeleteOutcome> deleteState(
+      String vm, String snapshot, @Nullable Duration grace, Predicate<List<Member>> condition)
+      throws IOException {
     if (grace != null) {
       SnapshotTrash.requirePossible(grace);
     }
@@ -129,6 +137,9 @@ public record VmDeletes(
             List.copyOf(locked),
             all -> {
               List<Member> members = states.require(vm, disks.found(machine), snapshot).members();
+              if (!condition.test(members)) {
+                return Map.of();
+              }
               Map<DiskAddress, ResolvedDisk> attached = new LinkedHashMap<>();
               for (Member member : members) {
                 if (!member.isOn(all)) {

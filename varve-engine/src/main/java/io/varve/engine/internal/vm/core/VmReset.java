@@ -182,9 +182,9 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
   }
 
   private String label(SnapshotRow row) throws IOException {
-    return vms.connector().catalog().having(List.of(row.disk())).stream()
+    return new CloneOrigins(context(), vms.connector().catalog())
+            .owner(row.disk())
             .map(RegisteredVm::name)
-            .findFirst()
             .orElseGet(() -> context().read(tx -> Layers.requireDisk(tx, row.disk())).name())
         + "@"
         + row.name();
