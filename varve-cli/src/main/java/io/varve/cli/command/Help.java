@@ -57,14 +57,16 @@ final class Help {
 
   private static final List<Task> VM_TASKS =
       List.of(
-          new Task("Everyday", List.of("list", "show", "snapshot", "revert", "clone", "delete")),
+          new Task(
+              "Everyday",
+              List.of("list", "show", "snapshot", "revert", "clone", "reset", "delete")),
           new Task(
               "Backup and recovery",
               List.of("protect", "restore", "verify", "replicate", "define")),
           new Task("Power", List.of("start", "stop", "resume")),
           new Task("Disks", List.of("adopt", "release", "move", "flatten", "take-in", "serve")),
-          new Task("Registration", List.of("add", "rename", "remove")),
-          new Task("Cluster", List.of("migrate", "set")));
+          new Task("Registration", List.of("add", "rename", "set", "remove")),
+          new Task("Cluster", List.of("migrate")));
 
   /// The sections of the long lists of commands. Any other command is listed last.
   private static final Map<String, List<Task>> TASKS =

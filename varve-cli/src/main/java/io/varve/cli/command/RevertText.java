@@ -75,7 +75,7 @@ final class RevertText {
 
     @Option(
         names = "--discard",
-        description = "drop the current state, so that the revert cannot be undone")
+        description = "drop the current state, so that this cannot be undone")
     boolean discard;
 
     void check() {

@@ -36,8 +36,8 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm reset alice",
-      "  varve vm reset alice --to gold@mar --exclude vdb",
-      "  varve vm reset --all --to gold@mar --yes",
+      "  varve vm reset alice --to shop@mar --keep-as february",
+      "  varve vm reset --all --to shop@mar --yes",
     })
 final class VmResetAction extends Action {
   @Parameters(

@@ -61,7 +61,7 @@ class RolesTest extends ApiTest {
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm
           deleteVmSnapshot detachDisk detachDiskFromVm discardRange downloadFiles flattenClone flattenVm
-          snapshotVmGroup revertVmGroup cloneVmGroup deleteVmGroupSnapshot
+          snapshotVmGroup revertVmGroup cloneVmGroup deleteVmGroupSnapshot resetVm setVmExpiry
           forgetCopy holdSnapshot listFiles pauseJob previewRevert probeIo promoteClone readDisk
           releaseSnapshot remarkSnapshot removeSchedule renameDisk renameSnapshot resetIo resizeDisk
           resumeJob resumeVm revertDisk revertVm runJob runJobs sendDisks setJob setSchedule
@@ -74,6 +74,7 @@ class RolesTest extends ApiTest {
           planDiskDeletion previewDiskDeletion previewFlatten previewResize previewSnapshotDeletion
           previewSnapshotDeletions previewVmDeletion previewVmRevert previewVmSnapshotDeletion
           selectSnapshots previewVmFlattening previewVmGroupRevert previewVmGroupSnapshotDeletion
+          previewVmReset
           """);
 
   private static final List<Operation<?, ?>> OPERATIONS = SampleRequests.OPERATIONS;

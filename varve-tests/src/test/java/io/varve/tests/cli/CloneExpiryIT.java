@@ -160,6 +160,15 @@ class CloneExpiryIT {
     assertThat(snapshots("gold")).isEmpty();
   }
 
+  @Test
+  void aTemplateWhoseCloneWasPromotedMatchesNoPattern() throws IOException {
+    vms.ok("vm snapshot gold@v1");
+    vms.ok("vm clone gold@v1 next");
+    vms.ok("clone promote p/next");
+
+    assertThat(vms.fails("vm delete g* --yes")).contains("no clone matches");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"disk", "register", "origin"})
   void aKilledCloneLeavesNothingOnceItHasExpired(String step) throws IOException {

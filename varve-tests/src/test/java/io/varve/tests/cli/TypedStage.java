@@ -31,7 +31,7 @@ final class TypedStage implements AutoCloseable {
               + " (receive|(send|vms|protect|replicate)"
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|"
               + " app,db|--to-original|--instant"
-              + " --start|--undefine|--leave-disks|--cloud-init|--sysprep|protect"
+              + " --start|--wait|--undefine|--leave-disks|--cloud-init|--sysprep|protect"
               + " --all|DOMAIN)).*");
 
   /// They leave the stage as it was.

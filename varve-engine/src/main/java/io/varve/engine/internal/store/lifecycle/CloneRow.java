@@ -5,7 +5,6 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.store.row.RowType;
-import io.varve.engine.internal.store.tree.Layers;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -84,8 +83,8 @@ public record CloneRow(
 
   /// The version that the disk is on, which an undone reset makes an earlier one. Empty if its
   /// start has been deleted: merges and compaction change a layer that is no longer a snapshot.
-  public Optional<Version> current(CatalogTx tx, DiskRow owner) {
-    for (LayerRow layer : Layers.chain(tx, Layers.require(tx, owner.activeLayer()))) {
+  public Optional<Version> current(CatalogTx tx, List<LayerRow> chain) {
+    for (LayerRow layer : chain) {
 
       for (Version version : versions.reversed()) {
         UUID start = version.start;

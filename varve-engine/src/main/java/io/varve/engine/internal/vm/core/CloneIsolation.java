@@ -28,9 +28,7 @@ record CloneIsolation(Context context, VmConnector connector) {
     SnapshotRow start =
         context
             .read(tx ->
-                rows.firstEntry()
-                    .getValue()
-                    .current(tx, first.disk())
+                CloneOrigins.version(tx, rows.firstEntry().getValue(), first.disk())
                     .flatMap(version -> tx.snapshotOfLayer(version.snapshot())))
             .orElse(null);
     if (start != null && DiskChanges.equalsSnapshot(context, first, start)) {

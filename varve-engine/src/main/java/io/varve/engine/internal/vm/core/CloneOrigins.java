@@ -158,9 +158,11 @@ record CloneOrigins(Context context, VmCatalog catalog) {
             // Release 0.4.0 wrote no rows.
             .flatMap(disk ->
                 rows.isEmpty()
-                    ? Beneath.of(tx, disk).stream().limit(1)
+                    ? Beneath.of(tx, disk).stream()
+                        .limit(1)
+                        .filter(row -> isOlder(tx, row.disk(), disk))
                     : CloneRow.of(tx, disk, vm)
-                        .flatMap(row -> row.current(tx, disk))
+                        .flatMap(row -> version(tx, row, disk))
                         .flatMap(each -> tx.snapshotOfLayer(each.snapshot()))
                         .stream())
             .filter(row -> owners.containsKey(row.disk()))
@@ -185,6 +187,17 @@ record CloneOrigins(Context context, VmCatalog catalog) {
                     && disks.stream().anyMatch(disk -> tx.disksOfFamily(disk.family()).size() > 1),
                 false,
                 expiry(rows)));
+  }
+
+  /// See [CloneRow#current].
+  static Optional<CloneRow.Version> version(CatalogTx tx, CloneRow row, DiskRow disk) {
+    return tx.layer(disk.activeLayer())
+        .flatMap(active -> row.current(tx, Layers.chain(tx, active)));
+  }
+
+  /// A disk whose clone was promoted is backed by that clone, and is no clone itself.
+  private static boolean isOlder(CatalogTx tx, UUID other, DiskRow disk) {
+    return tx.disk(other).filter(row -> row.createdMillis() <= disk.createdMillis()).isPresent();
   }
 
   /// The latest time counts, because a crash may have changed only the rows of one pool.

@@ -141,7 +141,7 @@ final class ResetPlanner {
   private ResetPlan.@Nullable Target present(ResolvedDisk disk, CloneRow row) {
     return context
         .read(tx ->
-            row.current(tx, disk.disk())
+            CloneOrigins.version(tx, row, disk.disk())
                 .flatMap(version ->
                     tx.snapshotOfLayer(Objects.requireNonNull(version.start()))
                         .map(start -> new ResetPlan.Target(start, version.snapshot()))))

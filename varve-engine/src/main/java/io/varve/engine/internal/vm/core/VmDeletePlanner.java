@@ -144,7 +144,9 @@ final class VmDeletePlanner {
             .anyMatch(row -> {
               RemarkRow.Mark mark = RemarkRow.of(tx, disk.disk(), row.id()).mark();
               // A user who renames a snapshot takes it over.
-              return mark.origin() == RemarkRow.Origin.USER || !mark.name().equals(row.name());
+              return mark.origin() == RemarkRow.Origin.USER
+                  || mark.origin() == RemarkRow.Origin.VM_CLONE
+                  || !mark.name().equals(row.name());
             }));
   }
 

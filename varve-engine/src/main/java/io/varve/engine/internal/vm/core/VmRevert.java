@@ -195,18 +195,21 @@ public final class VmRevert {
     List<VmFile> variables = variables(vm, template);
     if (template != null && !variables.isEmpty()) {
       new KnownDamage(context)
-          .requireIntact(disks, CloneVm.variablesIn(template).map(VmFile::file).stream().toList());
+          .requireIntact(
+              disks, variablesAmong(template.files()).stream().map(VmFile::file).toList());
       VmFileRestore.requireReplaceable(variables, template);
       fileRestore.requireOwnState(vm, variables, template);
     }
   }
 
   private List<VmFile> variables(String vm, @Nullable SavedVmState state) throws IOException {
-    return state == null || CloneVm.variablesIn(state).isEmpty()
+    return state == null || variablesAmong(state.files()).isEmpty()
         ? List.of()
-        : fileRestore.places(vm, state).stream()
-            .filter(file -> FirmwareStore.Kind.UEFI.includes(file.name()))
-            .toList();
+        : variablesAmong(fileRestore.places(vm, state));
+  }
+
+  private static List<VmFile> variablesAmong(List<VmFile> files) {
+    return files.stream().filter(file -> FirmwareStore.Kind.UEFI.includes(file.name())).toList();
   }
 
   /// Refuses a reset if the VM's state files have changed since the snapshot.
