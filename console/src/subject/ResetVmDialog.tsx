@@ -84,7 +84,7 @@ export function ResetVmDialog({ vm, origin }: { vm: string; origin: Schemas["Clo
       {versionField}
       <TextInput
         label="Disks to keep"
-        description="Devices, such as vdb."
+        description="Devices, such as vdb. Later resets keep them too, until you enter “none”."
         name="exclude"
         {...devicesInput}
       />

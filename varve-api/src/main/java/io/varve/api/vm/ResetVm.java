@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 public record ResetVm(
     @Doc("The clone.") String vm,
     @Doc("Another version to move it to, as `TEMPLATE@SNAPSHOT`.") @Nullable String to,
-    @Doc("Devices whose disks stay as they are.") @Nullable List<String> exclude,
+    @Doc("Devices whose disks stay as they are, also in later resets; `none` ends that.")
+        @Nullable List<String> exclude,
     @Doc("Keep the current state permanently, as a snapshot with this name.")
         @Nullable String keepAs,
     @Doc("Drop the current state. By default it is kept for 24 hours if it has changes.")

@@ -29,20 +29,21 @@ final class CloneSelection {
 
   /// A match is returned as `NAME#ID`, so that a later VM of that name is not affected.
   ///
+  /// @param filter the clones that a pattern may match
   /// @throws UsageException if a pattern matches no clone
-  static List<String> of(Session session, String text) {
+  static List<String> of(Session session, String text, Predicate<CloneOrigin> filter) {
     if (!hasPattern(text)) {
       return VmListArgument.of(session, text).vms();
     }
     Map<String, String> selected = new LinkedHashMap<>();
     for (String part : text.split(",", -1)) {
-      List<Vm> clones = hasPattern(part) ? clones(session, part, _ -> true) : List.of();
+      List<Vm> clones = hasPattern(part) ? clones(session, part, filter) : List.of();
       if (!hasPattern(part)) {
         selected.putIfAbsent(part, part);
       } else if (clones.isEmpty()) {
         throw new UsageException(
             "no clone matches '%s'".formatted(part),
-            "see the clones with varve vm list; name any other VM in full");
+            "see the clones with varve vm list; name a full clone or any other VM in full");
       }
       clones.forEach(vm -> selected.put(vm.name(), withId(vm)));
     }

@@ -24,6 +24,7 @@ final class CloneText {
     Map<String, Long> counts =
         vms.stream()
             .flatMap(vm -> Stream.ofNullable(vm.origin()))
+            .filter(CloneOrigin::linked)
             .flatMap(origin -> Stream.ofNullable(origin.template()))
             .collect(Collectors.groupingBy(name -> name, Collectors.counting()));
     List<@Nullable String> cells = new ArrayList<>();

@@ -48,7 +48,13 @@ import picocli.CommandLine.Parameters;
     })
 @OptionGroup(
     title = "Common options",
-    options = {"--count", "--continue", "--start", "--wait", "--expires", "--network", "--adopt"})
+    options = {"--count", "--continue", "--start", "--adopt"})
+@OptionGroup(
+    title = "Throwaway clones and networks",
+    options = {"--expires", "--wait", "--network"},
+    text =
+        "If Varve starts an unused exact copy while its original runs on the same network, its"
+            + " links are down. 'varve vm reset' makes a fast clone clean again.")
 @OptionGroup(
     title = "Give each guest its own identity",
     options = {"--ssh-key", "--cloud-init", "--network-config", "--first-address", "--sysprep"},

@@ -14,6 +14,7 @@ import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
 import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
 import io.varve.cli.UsageException;
 import io.varve.engine.text.Count;
 import io.varve.engine.text.TimeSpan;
@@ -38,9 +39,9 @@ import picocli.CommandLine.Parameters;
           + " pools with all their snapshots and saved memory, and its libvirt domain. Its"
           + " schedule, replication and boot tests end. Replicas, backups, disks outside pools and"
           + " fast clones stay. To only unregister a VM, use 'varve vm remove'. A list such as"
-          + " app,db needs @NAME unless all are clones, and a pattern matches only clones. If the"
-          + " disks were left in place, only their mirrors are deleted; with direct backups,"
-          + " VM@NAME deletes that backup.",
+          + " app,db needs @NAME unless all are clones, and a pattern matches only fast or expiring"
+          + " clones. If the disks were left in place, only their mirrors are deleted; with direct"
+          + " backups, VM@NAME deletes that backup.",
       "",
       "A VM with a snapshot that you have taken stays recoverable for 24 hours, unless space is"
           + " short: 'varve vm define VM' restores it with its definition, UEFI variables and TPM"
@@ -76,7 +77,9 @@ final class VmDelete extends Action {
   void run(Session session) throws Exception {
     VmSnapshots.Point point = what.contains("@") ? VmSnapshots.Point.of(what, null) : null;
     if (point == null && CloneSelection.hasPattern(what)) {
-      runForClones(session, CloneSelection.of(session, what));
+      runForClones(
+          session,
+          CloneSelection.of(session, what, origin -> origin.linked() || origin.expires() != null));
       return;
     }
     if (point != null && force) {
@@ -116,6 +119,8 @@ final class VmDelete extends Action {
     List<VmDeletionPreview> previews = new ArrayList<>();
     for (String vm : vms) {
       if (!clones.contains(vm.replaceFirst("#.*", ""))) {
+        // Fails if there is no such VM.
+        session.call(VmOperations.SHOW_WITHOUT_SPACE, new VmRequest(vm));
         throw new UsageException(
             "a list of VMs needs @NAME unless all are clones, and '%s' is none".formatted(vm),
             "to delete other VMs, run the command for each");
@@ -178,7 +183,7 @@ final class VmDelete extends Action {
     }
   }
 
-  private static List<String> lines(Session session, VmDeletionPreview preview) {
+  private List<String> lines(Session session, VmDeletionPreview preview) {
     if (!preview.repositories().isEmpty()) {
       return List.of(
           "%s@%s: would be deleted from %s"
@@ -209,7 +214,11 @@ final class VmDelete extends Action {
           "vm %s: would delete only its mirrors; %s".formatted(preview.vm(), DOMAIN_STAYS));
     }
     if (preview.undefines()) {
-      lines.add("  would delete its domain in libvirt");
+      lines.add(
+          force
+              ? "vm %s: would be powered off if it is running, and its domain deleted"
+                  .formatted(preview.vm())
+              : "  would delete its domain in libvirt");
     }
     if (preview.recoverableSeconds() > 0) {
       lines.add("  would stay recoverable, and use its space, for " + recoverable(preview));
@@ -218,7 +227,7 @@ final class VmDelete extends Action {
     return lines;
   }
 
-  private static String question(Session session, VmDeletionPreview preview) {
+  private String question(Session session, VmDeletionPreview preview) {
     if (!preview.repositories().isEmpty()) {
       return "Deletes the backup %s@%s from %s. This cannot be undone."
           .formatted(preview.vm(), preview.snapshot(), String.join(", ", preview.repositories()));
@@ -254,7 +263,7 @@ final class VmDelete extends Action {
     String noun = mirrored ? "mirror" : "disk";
     return "%s VM %s%s%s.%s%s%s"
         .formatted(
-            mirrored ? "Unregisters" : "Deletes",
+            mirrored ? "Unregisters" : force ? "Powers off and deletes" : "Deletes",
             preview.vm(),
             disks.isEmpty()
                 ? ""

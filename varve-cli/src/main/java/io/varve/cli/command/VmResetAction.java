@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.vm.CloneOrigin;
 import io.varve.api.vm.ResetVm;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.Vm;
@@ -52,14 +53,16 @@ final class VmResetAction extends Action {
       description = "move them to this version of their template")
   @Nullable String to;
 
-  @Option(names = "--all", description = "with --to: all fast clones of that template")
+  @Option(
+      names = "--all",
+      description = "with --to: all fast clones of that template, except those that expire")
   boolean all;
 
   @Option(
       names = "--exclude",
       paramLabel = "DEVICE",
       split = ",",
-      description = "leave the disk on this device as it is")
+      description = "leave these disks as they are, also in later resets; none ends that")
   List<String> exclude = new ArrayList<>();
 
   @Mixin RevertText.Keeping keeping = new RevertText.Keeping();
@@ -126,7 +129,7 @@ final class VmResetAction extends Action {
 
   private List<String> select(Session session) {
     if (what != null && !all) {
-      return CloneSelection.of(session, what);
+      return CloneSelection.of(session, what, CloneOrigin::linked);
     }
     if (what != null || !all || to == null) {
       throw new UsageException(
@@ -135,10 +138,14 @@ final class VmResetAction extends Action {
     String template = VmSnapshots.Point.of(to, null).vm();
     List<Vm> clones =
         CloneSelection.clones(
-            session, null, origin -> origin.linked() && template.equals(origin.template()));
+            session,
+            null,
+            origin ->
+                origin.linked() && origin.expires() == null && template.equals(origin.template()));
     if (clones.isEmpty()) {
       throw new UsageException(
-          "VM '%s' has no fast clones".formatted(template), "see the clones with varve vm list");
+          "VM '%s' has no fast clones without an expiry".formatted(template),
+          "see the clones with varve vm list");
     }
     return clones.stream().map(CloneSelection::withId).toList();
   }
@@ -190,7 +197,7 @@ final class VmResetAction extends Action {
     return lines;
   }
 
-  private static List<String> lines(VmReset done) {
+  private List<String> lines(VmReset done) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "vm %s: at %s, %s"
@@ -200,8 +207,12 @@ final class VmResetAction extends Action {
     }
     if (done.undoSnapshot() != null) {
       lines.add(
-          "  to undo: varve vm revert %s@%s%s"
-              .formatted(done.vm(), done.undoSnapshot(), done.restarts() ? " --restart" : ""));
+          "  to undo%s: varve vm revert %s@%s%s"
+              .formatted(
+                  keeping.keepAs == null ? " within 24 hours" : "",
+                  done.vm(),
+                  done.undoSnapshot(),
+                  done.restarts() ? " --restart" : ""));
     }
     return lines;
   }

@@ -25,8 +25,8 @@ import picocli.CommandLine.Parameters;
     name = "set",
     description = {
       "Sets when a clone expires, or how a cluster restarts a VM.",
-      "A VM should run from its start until its guest, virsh or 'varve vm stop' stops it. If it"
-          + " stops for another reason, the cluster starts it again or reports it.",
+      "In a cluster, a VM should run from its start until its guest, virsh or 'varve vm stop' stops"
+          + " it. If it stops for another reason, the cluster starts it again or reports it.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -53,7 +53,7 @@ final class VmSet extends Action {
   @Option(
       names = "--expires",
       paramLabel = "TIME",
-      description = "for a clone that expires: another time, such as 4h, or never")
+      description = "for a clone that expires: another time, such as 4h, or never, which is final")
   @Nullable String expires;
 
   @Override

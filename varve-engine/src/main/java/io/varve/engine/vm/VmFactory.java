@@ -148,12 +148,12 @@ public interface VmFactory {
     throw new VmException("Varve cannot write to the images of this kind of VM", "");
   }
 
-  /// Sets those links down in the stored definition that share a network with another VM, if that
-  /// is running.
+  /// Sets those links down in the stored definition that share a network with one of some other
+  /// VMs, if that is running.
   ///
-  /// @param other its [VmIdentity#id]
-  /// @return the command that connects them again; null if there are none
-  default @Nullable String disconnectFrom(String other) throws VmException {
+  /// @param others the [VmIdentity#id] of each
+  /// @return the command that connects all links that are down now; null if there are none
+  default @Nullable String disconnectFrom(List<String> others) throws VmException {
     return null;
   }
 

@@ -4,6 +4,7 @@ package io.varve.ops.vm;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.vm.DeleteVm;
+import io.varve.api.vm.VmDeletion;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.EventSubject;
@@ -82,21 +83,26 @@ public record CloneExpiry(OperationContext context, Consumer<UpkeepEvent> events
           "it has got a disk since it was cloned: " + String.join(", ", added),
           "Detach that disk, or delete it too: varve vm delete %s --force.".formatted(vm));
     }
+    List<String> protection = context.internals().vmDirectory().protection(vm, List.of());
+    if (!protection.isEmpty()) {
+      throw ApiException.usage(
+          "it is protected: " + String.join(", ", protection),
+          "Delete it yourself: varve vm delete %s --force.".formatted(vm));
+    }
     // Deleting the clones before it may have taken long enough for its expiry to change.
     if (!dryRun && !isDue(context.internals().cloneUpkeep().expiry(vm).orElse(null))) {
       return;
     }
+    String text = "would delete the expired clone";
     if (!dryRun) {
-      VmHandlers.delete(new DeleteVm(vm, null, true, false, true), context, (_, _) -> {});
+      VmDeletion done =
+          VmHandlers.delete(new DeleteVm(vm, null, true, false, true), context, (_, _) -> {});
+      text =
+          "deleted the expired clone"
+              + (done.recoverableUntil() == null ? "" : "; to recover it: varve vm define " + vm);
     }
     events.accept(
         new UpkeepEvent(
-            UpkeepEvent.Kind.EXPIRED,
-            EventSubject.vm(vm),
-            List.of(),
-            dryRun ? "would delete the expired clone" : "deleted the expired clone",
-            "",
-            0,
-            List.of()));
+            UpkeepEvent.Kind.EXPIRED, EventSubject.vm(vm), List.of(), text, "", 0, List.of()));
   }
 }

@@ -76,7 +76,7 @@ final class VmCloning {
   static void checkOptions(CloneVm request, OperationContext context) {
     Remarks.parse(context, request.expires(), null);
     if (Fields.duration("waitFor", request.waitFor()) != null && !request.start()) {
-      throw ApiException.usage("only a clone that is started can answer", "add `start`");
+      throw ApiException.usage("waiting for a clone needs `start`", "add `start`");
     }
     if (request.network() != null
         && !request.network().equals(VmCloneSpec.NO_NETWORK)

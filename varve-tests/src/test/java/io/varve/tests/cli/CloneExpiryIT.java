@@ -120,6 +120,16 @@ class CloneExpiryIT {
   }
 
   @Test
+  void aCloneThatWasGivenProtectionStays() throws IOException {
+    vms.ok("vm clone gold ci --expires 1h");
+    vms.ok("vm protect ci --keep 7d");
+    vms.host.passHours(2);
+
+    assertThat(vms.fails("upkeep")).contains("it is protected", "--expires never");
+    assertThat(domains()).contains("ci");
+  }
+
+  @Test
   void aRecoveredCloneNoLongerExpires() throws IOException {
     vms.ok("vm clone gold ci --expires 1h");
     vms.ok("vm snapshot ci@evidence");
@@ -154,9 +164,10 @@ class CloneExpiryIT {
     assertThat(domains()).hasSize(5);
     vms.ok("vm delete ci-* --force --yes");
     assertThat(snapshots("gold")).hasSize(1);
+    vms.ok("vm clone gold production --full");
     vms.ok("vm delete * --yes");
 
-    assertThat(domains()).containsExactly("gold");
+    assertThat(domains()).containsExactly("gold", "production");
     assertThat(snapshots("gold")).isEmpty();
   }
 

@@ -84,11 +84,13 @@ class CloneNetworkIT {
     vms.virsh("start gold --paused");
     String advice = vms.host.cli.ok("vm", "clone", "gold@v1", "twin", "--start").err();
     vms.ok("vm clone gold@v1 full --full --start");
+    vms.ok("vm clone gold@v1 middle");
+    vms.ok("vm clone middle last --start");
     vms.ok("vm clone gold@v1 seeded --cloud-init /dev/null --start");
     vms.ok("vm clone gold@v1 apart --network lab --start");
     vms.ok("vm clone gold@v1 bare --network none --start");
 
-    assertThat(List.of(isDown("twin"), isDown("full"))).containsOnly(true);
+    assertThat(List.of(isDown("twin"), isDown("full"), isDown("last"))).containsOnly(true);
     assertThat(List.of(isDown("alone"), isDown("seeded"), isDown("apart"))).containsOnly(false);
     assertThat(vms.virsh("domiflist apart")).contains("lab");
     assertThat(vms.virsh("dumpxml bare")).doesNotContain("<interface");
@@ -108,6 +110,8 @@ class CloneNetworkIT {
     assertThat(isDown("twin")).isFalse();
     vms.ok("vm reset twin --yes");
     assertThat(isDown("twin")).isTrue();
+    vms.virsh("destroy gold");
+    assertThat(vms.host.cli.ok("vm", "reset", "twin", "--yes").err()).contains("To connect it");
   }
 
   @Test

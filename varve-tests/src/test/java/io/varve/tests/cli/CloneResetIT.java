@@ -128,7 +128,10 @@ class CloneResetIT {
 
     vms.ok("vm reset dev-001 --to gold@v2 --exclude vdb");
     MirrorBed.assertEqual(vms.contents("dev-001"), List.of(next.get(0), data));
-    vms.ok("vm reset --all --to gold@v2");
+    vms.ok("vm clone gold@v2 job --expires 1h");
+    assertThat(vms.ok("vm reset --all --to gold@v2")).doesNotContain("job");
+    vms.ok("vm delete job --yes");
+    MirrorBed.assertEqual(vms.contents("dev-001"), List.of(next.get(0), data));
 
     MirrorBed.assertEqual(vms.contents("dev-002"), next);
     assertThat(vms.ok("vm list"))
@@ -138,7 +141,7 @@ class CloneResetIT {
     bed.night();
     bed.assertNewestIsCurrent("usb", "dev-002");
     vms.write("dev-001");
-    vms.ok("vm reset dev-001 --discard --yes");
+    vms.ok("vm reset dev-001 --to gold@v2 --exclude none --discard --yes");
     MirrorBed.assertEqual(vms.contents("dev-001"), next);
 
     vms.ok("vm delete dev-002 --yes --grace none");

@@ -291,10 +291,10 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
-  public @Nullable String disconnectFrom(String other) throws VmException {
+  public @Nullable String disconnectFrom(List<String> others) throws VmException {
     return withDomain(
             "disconnect",
-            domain -> Optional.ofNullable(new DomainInterfaces(domain).disconnectFrom(other)))
+            domain -> Optional.ofNullable(new DomainInterfaces(domain).disconnectFrom(others)))
         .orElse(null);
   }
 

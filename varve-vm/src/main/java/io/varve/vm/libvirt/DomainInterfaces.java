@@ -12,6 +12,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtState;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -58,8 +59,11 @@ record DomainInterfaces(Domain domain) {
   }
 
   /// See [VmFactory#disconnectFrom].
-  @Nullable String disconnectFrom(String uuid) throws LibvirtException {
-    Set<String> taken = networksOf(uuid);
+  @Nullable String disconnectFrom(List<String> uuids) throws LibvirtException {
+    Set<String> taken = new HashSet<>();
+    for (String uuid : uuids) {
+      taken.addAll(networksOf(uuid));
+    }
     StoredDefinition stored = new StoredDefinition(domain);
     Definition definition = stored.read();
     List<String> commands = new ArrayList<>();
@@ -68,6 +72,8 @@ record DomainInterfaces(Domain domain) {
         Xml.child(each, "link")
             .orElseGet(() -> Xml.add(each, "link"))
             .setAttribute("state", "down");
+      }
+      if (!isUp(each)) {
         String command =
             new DomainAddress(domain.uri(), domain.name()).virsh("domif-setlink")
                 + " "
@@ -136,7 +142,7 @@ record DomainInterfaces(Domain domain) {
       throw new VmException(
           "'%s' has no channel for a guest agent, and is not connected to a network of libvirt"
               .formatted(domain.name()),
-          "Omit --wait, or give the original one of them.");
+          "Omit --wait, or clone a VM that has one of them.");
     }
     List<InterfaceAddress> reported = live.hasConnectedAgent() ? askAgent() : null;
     // The agent knows better, because a guest that gets a new machine ID drops its first lease.

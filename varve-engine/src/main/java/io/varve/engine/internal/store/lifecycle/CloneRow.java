@@ -21,13 +21,15 @@ import org.jspecify.annotations.Nullable;
 ///   its preparation
 /// @param versions what it was cloned from and moved to, oldest first; empty unless it is a fast
 ///   clone
+/// @param excluded resets leave it as it is
 public record CloneRow(
     UUID disk,
     UUID vm,
     @Nullable UUID template,
     @Nullable Instant expires,
     @Nullable String identity,
-    List<Version> versions) {
+    List<Version> versions,
+    boolean excluded) {
 
   public static final RowType<CloneRow> ROWS =
       RowType.<CloneRow>of(
@@ -39,7 +41,8 @@ public record CloneRow(
                       .id(row.template)
                       .number(StoredValues.millis(row.expires))
                       .text(row.identity)
-                      .texts(row.versions.stream().map(Version::encode).toList()),
+                      .texts(row.versions.stream().map(Version::encode).toList())
+                      .flag(row.excluded),
               in ->
                   new CloneRow(
                       in.id(),
@@ -47,7 +50,8 @@ public record CloneRow(
                       in.idOrNull(),
                       StoredValues.time(in.numberOrNull()),
                       in.textOrNull(),
-                      in.texts().stream().map(Version::decode).toList()))
+                      in.texts().stream().map(Version::decode).toList(),
+                      in.flag()))
           .ownedBy(CloneRow::disk);
 
   private static final int MAX_VERSIONS = 32;
@@ -111,10 +115,15 @@ public record CloneRow(
         template,
         expires,
         identity,
-        List.copyOf(all.subList(Math.max(0, all.size() - MAX_VERSIONS), all.size())));
+        List.copyOf(all.subList(Math.max(0, all.size() - MAX_VERSIONS), all.size())),
+        excluded);
   }
 
   public CloneRow withExpiry(@Nullable Instant time) {
-    return new CloneRow(disk, vm, template, time, identity, versions);
+    return new CloneRow(disk, vm, template, time, identity, versions, excluded);
+  }
+
+  public CloneRow withExcluded(boolean value) {
+    return new CloneRow(disk, vm, template, expires, identity, versions, value);
   }
 }

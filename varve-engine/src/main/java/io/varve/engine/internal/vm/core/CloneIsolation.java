@@ -7,11 +7,15 @@ import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.lifecycle.CloneRow;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.tree.Beneath;
 import io.varve.engine.internal.store.tree.DiskChanges;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.SequencedMap;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /// Keeps an exact copy off the network of its running original, whose addresses it would take.
 record CloneIsolation(Context context, VmConnector connector) {
@@ -32,11 +36,24 @@ record CloneIsolation(Context context, VmConnector connector) {
                     .flatMap(version -> tx.snapshotOfLayer(version.snapshot())))
             .orElse(null);
     if (start != null && DiskChanges.equalsSnapshot(context, first, start)) {
-      RegisteredVm original =
-          new CloneOrigins(context, connector.catalog()).owner(start.disk()).orElse(null);
-      if (original != null) {
-        apply(vm, original);
+      CloneOrigins origins = new CloneOrigins(context, connector.catalog());
+      List<RegisteredVm> originals = new ArrayList<>();
+      for (UUID disk :
+          context.read(tx -> Beneath.of(tx, first.disk())).stream()
+              .map(SnapshotRow::disk)
+              .distinct()
+              .toList()) {
+        RegisteredVm original = origins.owner(disk).orElse(null);
+        if (original != null) {
+          originals.add(original);
+          // An exact copy has the identity of its own original too.
+          if (origins.rows(original.name()).values().stream()
+              .noneMatch(row -> row.identity() == null)) {
+            break;
+          }
+        }
       }
+      apply(vm, originals);
     }
   }
 
@@ -51,25 +68,26 @@ record CloneIsolation(Context context, VmConnector connector) {
               ? null
               : catalog.name(template).orElse(null);
       if (name != null) {
-        apply(vm, catalog.require(name));
+        apply(vm, List.of(catalog.require(name)));
       }
     }
   }
 
-  private void apply(String vm, RegisteredVm original) throws IOException {
-    String domain = original.id();
+  private void apply(String vm, List<RegisteredVm> originals) throws IOException {
+    List<String> domains =
+        originals.stream().flatMap(each -> Stream.ofNullable(each.id())).toList();
     String command =
-        domain == null
+        domains.isEmpty()
             ? null
             : VmConnector.factory(connector.catalog().require(vm).guestAddress())
-                .disconnectFrom(domain);
+                .disconnectFrom(domains);
     if (command != null) {
       context
           .config()
           .progress()
           .warning(
-              "the links of VM '%s' are down, because it is an exact copy of '%s', which is running on that network. To connect it: %s"
-                  .formatted(vm, original.name(), command));
+              "the links of VM '%s' are down, so that this exact copy takes no address of '%s'. To connect it: %s"
+                  .formatted(vm, originals.getLast().name(), command));
     }
   }
 }

@@ -140,7 +140,7 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '%s' does not expire, and only a new clone can get an expiry".formatted(vm),
-            "To delete it now: varve vm delete " + vm);
+            "Give --expires when you clone a VM.");
       }
       VmClones.requireFuture(vms.context(), time);
       rows().update(vm, (_, row) -> row.withExpiry(time));

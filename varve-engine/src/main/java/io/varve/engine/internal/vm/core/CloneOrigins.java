@@ -9,7 +9,6 @@ import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.store.lifecycle.CloneRow;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
-import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.tree.Beneath;
 import io.varve.engine.internal.store.tree.Layers;
@@ -35,15 +34,27 @@ import org.jspecify.annotations.Nullable;
 /// Writes and reads the [CloneRow]s of VMs.
 record CloneOrigins(Context context, VmCatalog catalog) {
 
-  /// Gives the registered clones of a batch their rows, unless they have them.
-  void record(CloneVm.Batch batch) throws IOException {
-    UUID template = catalog.id(batch.vm()).orElse(null);
-    Instant expires = StoredValues.instant(batch.expires());
+  /// New clones of one VM.
+  ///
+  /// @param disks of each clone, by its name
+  /// @param linked they keep sharing their data
+  /// @param temporary the disks of their preparation
+  record Created(
+      String template,
+      Map<String, List<UUID>> disks,
+      @Nullable Instant expires,
+      @Nullable String identity,
+      boolean linked,
+      List<UUID> temporary) {}
+
+  /// Gives those that are registered their rows, unless they have them.
+  void record(Created clones) throws IOException {
+    UUID template = catalog.id(clones.template).orElse(null);
     Map<DiskRow, UUID> owners = new LinkedHashMap<>();
-    for (String clone : batch.names()) {
+    for (String clone : clones.disks.keySet()) {
       UUID id = catalog.id(clone).orElse(null);
       for (ResolvedDisk disk : id == null ? List.<ResolvedDisk>of() : disks(clone)) {
-        if (batch.disksOf(clone).contains(disk.disk().id())) {
+        if (clones.disks.getOrDefault(clone, List.of()).contains(disk.disk().id())) {
           owners.put(disk.disk(), id);
         }
       }
@@ -53,14 +64,13 @@ record CloneOrigins(Context context, VmCatalog catalog) {
           if (CloneRow.of(tx, disk, vm).isEmpty()) {
             List<CloneRow.Version> versions =
                 Beneath.of(tx, disk).stream()
-                    .filter(
-                        row -> !batch.independent() && !batch.temporaryDisks().contains(row.disk()))
+                    .filter(row -> clones.linked && !clones.temporary.contains(row.disk()))
                     .limit(1)
                     .map(row ->
                         new CloneRow.Version(
-                            row.layer(), batch.prepared() == null ? row.layer() : null))
+                            row.layer(), clones.temporary.isEmpty() ? row.layer() : null))
                     .toList();
-            new CloneRow(disk.id(), vm, template, expires, batch.identity(), versions)
+            new CloneRow(disk.id(), vm, template, clones.expires, clones.identity, versions, false)
                 .store(tx, disk);
           }
         }));
@@ -114,7 +124,7 @@ record CloneOrigins(Context context, VmCatalog catalog) {
   }
 
   private List<ResolvedDisk> find(List<RecordedDisk> recorded) {
-    return CloneVm.find(
+    return DisksById.find(
         context, recorded.stream().flatMap(disk -> Stream.ofNullable(disk.id())).toList());
   }
 
@@ -162,6 +172,7 @@ record CloneOrigins(Context context, VmCatalog catalog) {
                         .limit(1)
                         .filter(row -> isOlder(tx, row.disk(), disk))
                     : CloneRow.of(tx, disk, vm)
+                        .filter(row -> !row.excluded())
                         .flatMap(row -> version(tx, row, disk))
                         .flatMap(each -> tx.snapshotOfLayer(each.snapshot()))
                         .stream())

@@ -20,6 +20,7 @@ import io.varve.engine.internal.store.journal.Intent;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
@@ -49,6 +50,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -252,6 +254,18 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
             .findFirst();
   }
 
+  void recordOrigins(Batch batch) throws IOException {
+    new CloneOrigins(context, connector.catalog())
+        .record(
+            new CloneOrigins.Created(
+                batch.vm,
+                batch.names.stream().collect(Collectors.toMap(name -> name, batch::disksOf)),
+                StoredValues.instant(batch.expires),
+                batch.identity,
+                !batch.independent(),
+                batch.temporaryDisks()));
+  }
+
   /// Completes the registration of a clone.
   void recordDisks(String clone, List<String> addresses, boolean defined) throws IOException {
     step("record");
@@ -331,7 +345,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       kept |= recoverClone(batch, clone, state, crashed);
     }
     if (kept) {
-      new CloneOrigins(context, connector.catalog()).record(batch);
+      recordOrigins(batch);
     }
     deleteTemporaryDisks(batch, false);
     queueFlattening(batch);
@@ -539,20 +553,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
 
   /// Resolves disk IDs, omitting the disks that do not exist.
   private List<ResolvedDisk> find(List<UUID> ids) {
-    return find(context, ids);
-  }
-
-  static List<ResolvedDisk> find(Context context, List<UUID> ids) {
-    return context.read(tx -> {
-      List<ResolvedDisk> found = new ArrayList<>();
-      for (UUID id : ids) {
-        tx.disk(id)
-            .flatMap(disk ->
-                tx.pool(disk.pool()).map(pool -> new ResolvedDisk(new PoolDirectory(pool), disk)))
-            .ifPresent(found::add);
-      }
-      return found;
-    });
+    return DisksById.find(context, ids);
   }
 
   private static DiskAddress address(ResolvedDisk disk) {

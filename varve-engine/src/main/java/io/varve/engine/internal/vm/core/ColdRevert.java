@@ -419,7 +419,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   private void finish(Reverting it) throws IOException {
     // Taking the locks recovers the snapshot or revert of the disks.
     List<ResolvedDisk> reverted =
-        CloneVm.find(context, Objects.requireNonNullElse(it.disks, List.of()));
+        DisksById.find(context, Objects.requireNonNullElse(it.disks, List.of()));
     Machine machine = DefinitionRevert.including(disks.of(it.vm), reverted);
     Progress progress = operations.onDisks(machine.addresses(), found -> progress(it, found));
     if (progress == Progress.REVERTED && it.definition) {

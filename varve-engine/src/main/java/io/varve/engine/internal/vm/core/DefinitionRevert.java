@@ -179,7 +179,7 @@ record DefinitionRevert(Context context, VmConnector connector, GivenDisks given
       if (id == null) {
         continue;
       }
-      List<ResolvedDisk> found = CloneVm.find(context, List.of(id));
+      List<ResolvedDisk> found = DisksById.find(context, List.of(id));
       if (found.isEmpty() && drive.writable()) {
         deleted.add(drive.file());
       } else if (!found.isEmpty() && staysOrReturns(machine, drive, found.getFirst(), trust)) {

@@ -133,7 +133,7 @@ final class GroupRevert {
       boolean changed =
           member.layers().isEmpty()
               ? runs
-              : isWritten(covered(member.vm(), CloneVm.find(context, member.disks())));
+              : isWritten(covered(member.vm(), DisksById.find(context, member.disks())));
       written |= changed;
       if (runs || changed) {
         started.add(member.vm());

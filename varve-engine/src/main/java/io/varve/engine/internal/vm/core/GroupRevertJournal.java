@@ -222,7 +222,7 @@ public record GroupRevertJournal(
   }
 
   private List<DiskAddress> disks(Member member) {
-    List<ResolvedDisk> disks = CloneVm.find(context, member.disks);
+    List<ResolvedDisk> disks = DisksById.find(context, member.disks);
     if (disks.size() < member.disks.size() && context.rows().isRestricted()) {
       throw new BusyException(
           ProblemCode.BUSY,

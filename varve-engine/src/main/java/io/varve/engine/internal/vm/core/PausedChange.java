@@ -54,7 +54,7 @@ final class PausedChange extends StepListOperation<PausedChange.Paused> {
 
   private void resume(Paused it) throws IOException {
     List<DiskAddress> disks =
-        CloneVm.find(context, it.disks).stream()
+        DisksById.find(context, it.disks).stream()
             .map(disk -> DiskAddress.parse(disk.address()))
             .toList();
     if (disks.size() < it.disks.size() && context.rows().isRestricted()) {

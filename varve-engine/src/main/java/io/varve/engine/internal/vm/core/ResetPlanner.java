@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +52,7 @@ final class ResetPlanner {
     String to = spec.to();
     List<VmSnapshot.Member> members = to == null ? List.of() : members(to);
     SnapshotCoverage.requireDevices(
-        spec.exclude(),
+        spec.exclude().equals(Set.of(VmResetSpec.NONE)) ? Set.of() : spec.exclude(),
         Stream.concat(
                 SnapshotScope.devices(machine).stream(),
                 members.stream().map(VmSnapshot.Member::device))
@@ -68,7 +69,9 @@ final class ResetPlanner {
       }
       VmSnapshot.Member member = to == null ? null : counterpart(disk, unmatched);
       unmatched.remove(member);
-      if (spec.exclude().contains(each.device())
+      if ((spec.exclude().isEmpty()
+              ? row != null && row.excluded()
+              : spec.exclude().contains(each.device()))
           || machine.isLeftOut(each.device())
           || (to != null && member == null)) {
         continue;

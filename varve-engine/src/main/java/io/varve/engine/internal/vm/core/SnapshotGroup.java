@@ -110,7 +110,7 @@ final class SnapshotGroup extends StepListOperation<SnapshotGroup.Member> {
     if (crashed) {
       GroupPause.releaseAbandoned(context);
     }
-    List<ResolvedDisk> disks = CloneVm.find(context, member.disks);
+    List<ResolvedDisk> disks = DisksById.find(context, member.disks);
     if (disks.size() < member.disks.size() && context.rows().isRestricted()) {
       throw new BusyException(
           ProblemCode.BUSY,

@@ -73,6 +73,7 @@ public record VmClones(
     CloneSnapshots snapshots)
     implements VmTemplates {
 
+  private static final int ATTEMPTS = 3;
   private static final String START = "origin";
 
   @Override
@@ -80,13 +81,24 @@ public record VmClones(
       String vm, @Nullable String snapshot, List<String> names, boolean full, Setup setup) {
     return Problems.guard(() -> {
       requireFuture(context, setup.expires());
-      for (int attempt = 0; attempt < 2; attempt++) {
-        List<VmCloneOutcome> made =
-            snapshot == null && !full && !setup.instant() && attempt == 0
-                ? makeReusing(vm, names, setup)
-                : make(vm, snapshot, names, full, setup);
-        if (!made.isEmpty()) {
-          return made;
+      for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
+        List<UUID> before = activeLayers(vm);
+        try {
+          List<VmCloneOutcome> made =
+              snapshot == null && !full && !setup.instant()
+                  ? makeReusing(vm, names, setup)
+                  : make(vm, snapshot, names, full, setup);
+          if (!made.isEmpty()) {
+            return made;
+          }
+        } catch (RefusedException e) {
+          // The VM may have been read in the middle of a snapshot for another clone.
+          disks.settle(vm);
+          if (attempt == ATTEMPTS
+              || e.code() != ProblemCode.VM_REFUSED
+              || activeLayers(vm).equals(before)) {
+            throw e;
+          }
         }
       }
       throw new BusyException(
@@ -94,6 +106,12 @@ public record VmClones(
           "the disks of VM '" + vm + "' changed while it was cloned",
           "Run the command again.");
     });
+  }
+
+  private List<UUID> activeLayers(String vm) throws IOException {
+    return disks.recordedDisks(connector.catalog().requireListed(vm)).stream()
+        .map(disk -> disk.disk().activeLayer())
+        .toList();
   }
 
   static void requireFuture(Context context, @Nullable Instant expires) {
@@ -332,7 +350,7 @@ public record VmClones(
               setup.network()));
     }
     operation.step("origin");
-    new CloneOrigins(context, connector.catalog()).record(batch);
+    operation.recordOrigins(batch);
     if (preparation != null) {
       operation.deleteTemporaryDisks(batch, true);
     }

@@ -208,6 +208,17 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
               if (plan.moves()) {
                 recordVersion();
               }
+              if (!spec.exclude().isEmpty()) {
+                new CloneOrigins(context(), vms.connector().catalog())
+                    .update(
+                        machine.name(),
+                        (_, row) ->
+                            row.withExcluded(
+                                machine.disks().stream()
+                                    .anyMatch(disk ->
+                                        disk.id().equals(row.disk())
+                                            && spec.exclude().contains(disk.device()))));
+              }
               vms.rollbacks()
                   .storage()
                   .reset(
@@ -229,7 +240,8 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
             plan.targets()
                 .forEach((disk, target) ->
                     CloneRow.of(tx, disk.disk(), vm)
-                        .orElse(new CloneRow(disk.disk().id(), vm, null, null, null, List.of()))
+                        .orElse(
+                            new CloneRow(disk.disk().id(), vm, null, null, null, List.of(), false))
                         .with(
                             new CloneRow.Version(
                                 target.version(),
@@ -256,7 +268,7 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
   /// @param formerStarts would keep the space of their versions
   private void prepare(Preparation preparation, List<SnapshotRow> formerStarts) throws IOException {
     List<ResolvedDisk> now =
-        CloneVm.find(context(), plan.disks().stream().map(disk -> disk.disk().id()).toList());
+        DisksById.find(context(), plan.disks().stream().map(disk -> disk.disk().id()).toList());
     preparation.apply(
         files(now.stream().map(disk -> Layers.active(context(), disk.disk())).toList()));
     for (SnapshotRow former :

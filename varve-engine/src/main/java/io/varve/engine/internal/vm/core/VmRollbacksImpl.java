@@ -302,7 +302,7 @@ public record VmRollbacksImpl(
       Machine present =
           disks.of(
               vm, outer == null ? returning(snapshot, request) : _ -> ids(outer.machine().found()));
-      Machine machine = DefinitionRevert.including(present, CloneVm.find(context, ids(also)));
+      Machine machine = DefinitionRevert.including(present, DisksById.find(context, ids(also)));
       Undo undo = undo().plan(machine, snapshot, request);
       Spec spec = request.keeping(undo.keepAs());
       RevertPlan plan = checked(machine, snapshot, spec);

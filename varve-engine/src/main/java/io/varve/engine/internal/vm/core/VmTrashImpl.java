@@ -134,7 +134,7 @@ public record VmTrashImpl(
       }
       // Upkeep would delete a recovered clone again.
       for (ResolvedDisk disk :
-          CloneVm.find(context, disks.stream().map(RecordedDisk::id).toList())) {
+          DisksById.find(context, disks.stream().map(RecordedDisk::id).toList())) {
         context.write(tx ->
             CloneRow.of(tx, disk.disk(), entry.id())
                 .ifPresent(row -> row.withExpiry(null).store(tx, disk.disk())));
