@@ -98,6 +98,7 @@ class DryRunIT {
       dryRun("vm revert", "web@s1", "web@s1 --keep-as old --restore-definition");
       dryRun("clone flatten", "thin");
       dryRun("vm flatten", "twin");
+      dryRun("vm reset", "twin", "--all --to web@s2");
       dryRun("pool compact", "p");
       dryRun("disk move", "thin --pool new");
       dryRun("vm move", "web --pool new --with-clones");

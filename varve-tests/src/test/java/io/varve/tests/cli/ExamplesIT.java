@@ -66,12 +66,7 @@ class ExamplesIT {
           Map.entry("varve vm snapshot", "vm with two disks"),
           Map.entry("varve vm revert", "vm; vm snapshot shop@before-upgrade; vm off"),
           Map.entry("varve vm clone", "pool create ssd /srv/ssd; vm"),
-          Map.entry(
-              "varve vm delete",
-              "vm; vm snapshot shop@before-upgrade; vm clone shop ci -n 2; vm off"),
-          Map.entry(
-              "varve vm reset",
-              "vm; vm snapshot shop@feb; vm clone shop@feb alice; vm snapshot shop@mar"),
+          Map.entry("varve vm delete", "vm; vm snapshot shop@before-upgrade; vm off"),
           Map.entry(
               "varve schedule",
               "disk create main/db 1G; disk create main/scratch 1G; schedule set main/db --keep"

@@ -125,6 +125,7 @@ public final class GuidePage {
         .replaceAll("-?[\\d.]+\\s+([KMGT]iB|B)\\b|[\\d.]+ ?%", "SIZE")
         .replaceAll("(process|pid)\\s+\\d+", "PROCESS")
         .replaceAll("QEMU\\s+\\d[\\d.]*", "QEMU")
+        .replaceAll("--sender [\\w.-]+", "--sender HOST")
         .replaceAll("-{3,}", "---")
         .replaceAll("\\s+", " ")
         .strip();

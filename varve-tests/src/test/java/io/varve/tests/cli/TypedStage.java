@@ -27,11 +27,11 @@ final class TypedStage implements AutoCloseable {
       Pattern.compile(
           "varve (demo|self-test|console|backup now|(copy|replica) serve|pool (un)?share|cluster"
               + " (?!status)|host|vm take-in|vm"
-              + " (add|verify|restore|adopt|define|flatten|migrate|release|resume|serve|set|start|stop)|\\w+"
+              + " (add|verify|restore|adopt|define|flatten|migrate|release|reset|resume|serve|set|start|stop)|\\w+"
               + " (receive|(send|vms|protect|replicate)"
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|"
               + " app,db|--to-original|--instant"
-              + " --start|--wait|--undefine|--leave-disks|--cloud-init|--sysprep|protect"
+              + " --start|--wait|'ci-|--undefine|--leave-disks|--cloud-init|--sysprep|protect"
               + " --all|DOMAIN)).*");
 
   /// They leave the stage as it was.
