@@ -34,6 +34,10 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
   /// An agent may start before the network has.
   private static final Duration ADDRESS_PATIENCE = Duration.ofSeconds(20);
 
+  /// A guest that has booted before gets its first lease with its original's machine ID, and
+  /// another one once its seed has replaced that.
+  private static final Duration SEED_SETTLING = Duration.ofSeconds(10);
+
   private CloneOrigins rows() {
     return new CloneOrigins(vms.context(), vms.connector().catalog());
   }
@@ -79,6 +83,12 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
       VmFactory guest = VmConnector.factory(vms.connector().catalog().require(vm).guestAddress());
       long began = System.nanoTime();
       Duration firstAnswer = null;
+      Duration settling =
+          rows().rows(vm).values().stream().anyMatch(row -> "".equals(row.identity()))
+              ? SEED_SETTLING
+              : Duration.ZERO;
+      List<String> seen = List.of();
+      Duration seenAt = Duration.ZERO;
       while (true) {
         VmFactory.Presence now = guest.presence();
         Duration waited = Duration.ofNanos(System.nanoTime() - began);
@@ -86,12 +96,22 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
         if (now.answers() && firstAnswer == null) {
           firstAnswer = waited;
         }
-        if (!now.addresses().isEmpty()
-            || (firstAnswer != null
-                && (late
-                    || !now.connected()
-                    || waited.minus(firstAnswer).compareTo(ADDRESS_PATIENCE) > 0))) {
-          return now.addresses();
+        if (!now.addresses().equals(seen)) {
+          seen = now.addresses();
+          seenAt = waited;
+        }
+        boolean done =
+            seen.isEmpty()
+                ? firstAnswer != null
+                    && (late
+                        || !now.connected()
+                        || waited
+                                .minus(firstAnswer.compareTo(seenAt) > 0 ? firstAnswer : seenAt)
+                                .compareTo(ADDRESS_PATIENCE)
+                            > 0)
+                : late || waited.minus(seenAt).compareTo(settling) >= 0;
+        if (done) {
+          return seen;
         }
         if (late) {
           throw new RefusedException(
