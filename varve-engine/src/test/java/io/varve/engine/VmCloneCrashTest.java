@@ -234,8 +234,9 @@ class VmCloneCrashTest {
     vm.shutDown();
     preparing(false, clone + "-1", clone + "-2").accept(bed.varve);
     List<Path> first = BackingName.chain(file(clone + "-1"));
-    assertThat(first).hasSize(3);
-    assertThat(BackingName.chain(file(clone + "-2"))).containsAll(first.subList(1, 3));
+    // The second layer is the snapshot that a reset returns to.
+    assertThat(first).hasSize(4);
+    assertThat(BackingName.chain(file(clone + "-2"))).containsAll(first.subList(2, 4));
   }
 
   private void deleteClone(boolean defined) throws IOException {

@@ -111,7 +111,7 @@ final class RepositoryHandlers {
               .formatted(settings.location(), lockedUntil),
           "add `lock` with the period, such as 30d; or `lock` none, to leave new backups unlocked");
     }
-    if (known == null) {
+    if (known == null || !known.id().equals(added.entry().id())) {
       refuseSecondName(home, added.entry());
     }
     if (known != null && !known.id().equals(added.entry().id())) {

@@ -307,13 +307,11 @@ class AwayTest {
   }
 
   @Test
-  void aSecondNameForOneDriveIsReported() throws IOException {
+  void aSecondNameForOneDriveIsRefused() throws IOException {
     add("a", "repo::a");
-    bed.add("repo::c", bed.mountPoint, false);
-    assertThat(host.warnings).anyMatch(each -> each.contains("repo remove c"));
-
+    assertThatThrownBy(() -> bed.add("repo::c", bed.mountPoint, false))
+        .hasMessageContaining("already added as repository 'a'");
     add("b", "repo::b");
-    assertThat(host.warnings).noneMatch(each -> each.contains("repo remove"));
     Map<String, ?> recreate =
         Map.of(
             "repository",
@@ -324,8 +322,8 @@ class AwayTest {
             Restic.PASSWORD,
             "recreate",
             true);
-    DriveBed.call(host, BackupOperations.ADD_REPOSITORY, recreate);
-    assertThat(host.warnings).anyMatch(each -> each.contains("repo remove a"));
+    assertThatThrownBy(() -> DriveBed.call(host, BackupOperations.ADD_REPOSITORY, recreate))
+        .hasMessageContaining("already added as repository 'b'");
   }
 
   private List<String> listing() throws IOException {
