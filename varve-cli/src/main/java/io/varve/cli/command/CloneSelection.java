@@ -8,7 +8,6 @@ import io.varve.api.vm.ListVms;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmOperations;
 import io.varve.cli.UsageException;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -64,30 +63,37 @@ final class CloneSelection {
   ///
   /// @param done receives each result at once
   static <R> List<R> forEach(
-      List<String> vms, String participle, Function<String, R> request, Consumer<R> done) {
-    List<R> results = new ArrayList<>();
-    for (String vm : vms) {
-      try {
-        results.add(request.apply(vm));
-      } catch (ApiException e) {
-        Problem problem = e.problem();
-        String rest =
-            vms.stream()
-                .skip(results.size())
-                .map(each -> each.replaceFirst("#.*", ""))
-                .collect(Collectors.joining(", "));
-        throw vms.size() == 1
-            ? e
-            : new ApiException(
-                Problem.of(
-                    problem.status(),
-                    problem.code(),
-                    "%s; not %s: %s".formatted(problem.detail(), participle, rest),
-                    problem.cure()),
-                e);
-      }
-      done.accept(results.getLast());
-    }
-    return results;
+      Session session,
+      List<String> vms,
+      String participle,
+      Function<String, R> request,
+      Consumer<R> done) {
+    return session.callForEach(
+        vms,
+        vm -> {
+          R result;
+          try {
+            result = request.apply(vm);
+          } catch (ApiException e) {
+            throw vms.size() == 1
+                ? e
+                : naming(e, participle, vms.subList(vms.indexOf(vm), vms.size()));
+          }
+          done.accept(result);
+          return result;
+        });
+  }
+
+  private static ApiException naming(ApiException failure, String participle, List<String> left) {
+    Problem problem = failure.problem();
+    String names =
+        left.stream().map(vm -> vm.replaceFirst("#.*", "")).collect(Collectors.joining(", "));
+    return new ApiException(
+        Problem.of(
+            problem.status(),
+            problem.code(),
+            "%s; not %s: %s".formatted(problem.detail(), participle, names),
+            problem.cure()),
+        failure);
   }
 }

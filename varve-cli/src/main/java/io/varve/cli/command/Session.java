@@ -12,9 +12,11 @@ import io.varve.cli.UsageException;
 import io.varve.cli.text.ProgressLine;
 import io.varve.cli.text.Style;
 import io.varve.cli.text.Table;
+import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveHome;
 import io.varve.engine.text.PointInTime;
+import io.varve.engine.view.Internals;
 import io.varve.ops.ByteSize;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;
@@ -32,7 +34,10 @@ import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 
@@ -44,6 +49,7 @@ final class Session implements AutoCloseable {
   private final EngineWarnings observer;
   private final List<String> warnings = new ArrayList<>();
   private @Nullable Varve varve;
+  private @Nullable Varve sharedView;
   private @Nullable Client client;
   private @Nullable ProgressLine progress;
   private String progressPhase = "";
@@ -82,6 +88,18 @@ final class Session implements AutoCloseable {
   /// @throws io.varve.api.ApiException if it is refused or fails
   <Q extends Record, R> R call(Operation<Q, R> operation, Q request) {
     return call(client(), operation, request);
+  }
+
+  /// Runs a request for each of many VMs. With a view of the host for each request, the cost would
+  /// be quadratic (ADR 59).
+  <R> List<R> callForEach(List<String> vms, Function<String, R> request) {
+    sharedView =
+        isRemote() ? null : Internals.of(varve()).forCommand(ProgressListener.NONE, Set.of());
+    try {
+      return vms.stream().map(request).toList();
+    } finally {
+      sharedView = null;
+    }
   }
 
   /// Runs an operation that only the server of a cluster's member has.
@@ -171,7 +189,11 @@ final class Session implements AutoCloseable {
       client =
           new Dispatcher(
                   new Dispatcher.Environment(
-                      this::varve, home, terminal.clock(), terminal.environment(), membership))
+                      () -> Objects.requireNonNullElseGet(sharedView, this::varve),
+                      home,
+                      terminal.clock(),
+                      terminal.environment(),
+                      membership))
               .client(
                   Caller.trusted(System.getProperty("user.name", ""), Channel.COMMAND),
                   () -> runsJobsNext || Interrupt.stopping());

@@ -116,7 +116,6 @@ final class VmDelete extends Action {
             .collect(Collectors.toSet());
     Function<String, DeleteVm> request =
         vm -> new DeleteVm(vm, choice.grace(), choice.background, undefine, force);
-    List<VmDeletionPreview> previews = new ArrayList<>();
     for (String vm : vms) {
       if (!clones.contains(vm.replaceFirst("#.*", ""))) {
         // Fails if there is no such VM.
@@ -125,8 +124,10 @@ final class VmDelete extends Action {
             "a list of VMs needs @NAME unless all are clones, and '%s' is none".formatted(vm),
             "to delete other VMs, run the command for each");
       }
-      previews.add(session.call(VmOperations.PREVIEW_DELETE, request.apply(vm)));
     }
+    List<VmDeletionPreview> previews =
+        session.callForEach(
+            vms, vm -> session.call(VmOperations.PREVIEW_DELETE, request.apply(vm)));
     if (choice.dryRun) {
       session.answer(
           new GroupDeletionPreview(previews),
@@ -139,6 +140,7 @@ final class VmDelete extends Action {
                 .collect(Collectors.joining(" ")))) {
       List<VmDeletion> done =
           CloneSelection.forEach(
+              session,
               vms,
               "deleted",
               vm -> session.call(VmOperations.DELETE, request.apply(vm)),

@@ -81,15 +81,14 @@ final class VmResetAction extends Action {
     List<VmReset> plans =
         single && !dryRun && !session.asks()
             ? List.of()
-            : vms.stream()
-                .map(vm -> session.call(VmOperations.PREVIEW_RESET, request(vm)))
-                .toList();
+            : session.callForEach(vms, vm -> session.call(VmOperations.PREVIEW_RESET, request(vm)));
     List<VmReset> results = plans;
     if (dryRun) {
       plans.forEach(plan -> session.also(planned(plan)));
     } else if (isConfirmed(session, plans)) {
       results =
           CloneSelection.forEach(
+              session,
               vms,
               "reset",
               vm -> session.call(VmOperations.RESET, request(vm)),

@@ -153,7 +153,7 @@ public final class Engine implements Varve, Internals {
 
   @Override
   public Varve forCommand(ProgressListener progress, Set<String> pools) {
-    return view(store.context.forRequest(progress, pools).forCommand());
+    return view(store.context.forCommand(progress, pools));
   }
 
   @Override

@@ -39,7 +39,8 @@ import java.util.function.Supplier;
 public final class Dispatcher {
   /// What handlers run in.
   ///
-  /// @param engine returns the same engine on each call; the dispatcher does not close it
+  /// @param engine returns the same engine, or a view of it, on each call; the dispatcher does not
+  ///   close it
   /// @param variables the environment variables of the process
   public record Environment(
       Supplier<Varve> engine,

@@ -157,6 +157,26 @@ class HostViewIT {
     assertThat(cli.ok("snapshot", "list", "vault/uefi", "-H").out()).hasLineCount(1 + 1);
   }
 
+  @Test
+  void resettingAndDeletingClonesGrowNoFasterThanTheirNumber() throws IOException {
+    define("gold");
+    cli.ok("vm", "snapshot", "gold@v1");
+
+    Map<String, Long> two = cloneCosts(2);
+    Map<String, Long> eight = cloneCosts(8);
+
+    // Allows for a slow machine, where the view of the host expires during the command.
+    two.forEach(
+        (command, cost) -> assertThat(eight.get(command)).as(command).isBetween(cost, cost * 5));
+  }
+
+  private Map<String, Long> cloneCosts(int clones) throws IOException {
+    cli.ok("vm", "clone", "gold@v1", "dev", "--count", String.valueOf(clones));
+    long reset = cost("vm reset dev* --discard --yes").definitions;
+    long delete = cost("vm delete dev* --undefine --yes").definitions;
+    return Map.of("reset", reset, "delete", delete);
+  }
+
   private static long lookups() throws IOException {
     return daemon.calls("virDomainLookupByName") + daemon.calls("virDomainLookupByUUID");
   }

@@ -39,8 +39,12 @@ public record Context(
     return command == null ? EngineCall.cache() : command;
   }
 
-  public Context forCommand() {
-    return new Context(config, locks, rows, otherHosts, new CommandCache(), domains);
+  /// Like [#forRequest], with a cache for all its calls. It joins this context's command, unless it
+  /// sees other rows.
+  public Context forCommand(ProgressListener progress, Set<String> pools) {
+    Context request = forRequest(progress, pools);
+    CommandCache cache = command == null || !pools.isEmpty() ? new CommandCache() : command;
+    return new Context(request.config, locks, request.rows, otherHosts, cache, domains);
   }
 
   /// Runs a transaction. If `work` changes rows that are outdated by then, it starts over.
