@@ -17,9 +17,13 @@ import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -111,6 +115,48 @@ class VmCloneTest {
     assertThat(bed.read("x", 0)).isEqualTo(3);
     assertThat(bed.read("y-b", 0)).isEqualTo(2);
     assertThat(bed.varve.vms().show("shop").snapshots()).hasSize(2);
+  }
+
+  @Test
+  void aCloneWaitsForAnotherProcessAtEachStepOfItsSnapshot() {
+    vm.acceptManyClients();
+    int step = 0;
+    while (cloneDuringSnapshot(step)) {
+      assertThat(bed.read("x" + step++, 0)).isEqualTo(3);
+    }
+    assertThat(step).isGreaterThan(2);
+  }
+
+  /// Returns false if a snapshot has fewer steps.
+  private boolean cloneDuringSnapshot(int step) {
+    CompletableFuture<Boolean> waits = new CompletableFuture<>();
+    CompletableFuture<Boolean> taken = new CompletableFuture<>();
+    Pause untilTaken =
+        _ -> {
+          waits.complete(true);
+          taken.join();
+        };
+    List<CompletableFuture<?>> clones = new ArrayList<>();
+    AtomicInteger steps = new AtomicInteger();
+    try (Varve cloning =
+            Varve.open(bed.config.withLockWait(Duration.ofHours(1)).withPause(untilTaken));
+        Varve other =
+            bed.again((_, _) -> {
+              if (steps.getAndIncrement() == step) {
+                clones.add(
+                    CompletableFuture.runAsync(
+                        () -> cloning.vms().clone("shop", null, List.of("x" + step), false)));
+                CompletableFuture.anyOf(waits, clones.getFirst()).join();
+              }
+            })) {
+      try {
+        other.vms().snapshot("shop", "s" + step, VmSnapshotSpec.PLAIN);
+      } finally {
+        taken.complete(true);
+      }
+      clones.forEach(CompletableFuture::join);
+    }
+    return !clones.isEmpty();
   }
 
   @Test

@@ -100,6 +100,7 @@ public final class FakeVm implements AutoCloseable {
   private boolean countsLayers;
   private Answer answer = Answer.DONE;
   boolean connected;
+  private boolean acceptsManyClients;
   private boolean hangs;
   private int calls;
 
@@ -346,12 +347,17 @@ public final class FakeVm implements AutoCloseable {
     }
   }
 
+  /// As libvirt does, unlike a QMP monitor.
+  public void acceptManyClients() {
+    acceptsManyClients = true;
+  }
+
   RunningVm connect() throws VmException {
     calls++;
     if (hangs) {
       throw new VmException("its monitor does not answer", "Make its monitor free.");
     }
-    if (connected) {
+    if (connected && !acceptsManyClients) {
       throw new VmException("another program is on its monitor", "");
     }
     connected = true;

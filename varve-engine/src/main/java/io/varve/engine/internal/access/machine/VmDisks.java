@@ -147,6 +147,14 @@ public final class VmDisks {
   ///
   /// @throws RefusedException if it has no disk in a pool
   public Machine look(String vm) throws IOException {
+    return steady().of(vm, () -> lookOnce(vm));
+  }
+
+  public SteadyRead steady() {
+    return new SteadyRead(context, connector.catalog(), this);
+  }
+
+  private Machine lookOnce(String vm) throws IOException {
     connector.catalog().requireListed(vm);
     settle(null);
     RegisteredVm entry = connector.catalog().require(vm);
@@ -183,6 +191,10 @@ public final class VmDisks {
 
   /// Like [#of(String)], without a warning for a detached disk that is about to return.
   public Machine of(String vm, Returning returning) throws IOException {
+    return steady().of(vm, () -> resolveOnce(vm, returning));
+  }
+
+  private Machine resolveOnce(String vm, Returning returning) throws IOException {
     connector.catalog().requireListed(vm);
     settle(vm);
     return EngineCall.withCachedRows(() -> {

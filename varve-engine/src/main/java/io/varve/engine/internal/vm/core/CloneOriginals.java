@@ -95,7 +95,7 @@ record CloneOriginals(
   /// @param snapshot null for the current disks
   CloneOriginal find(String vm, @Nullable String snapshot, Setup setup) throws IOException {
     RegisteredVm known = connector.catalog().require(vm);
-    Layout now = known.isMirrored() ? mirrored(known) : current(vm);
+    Layout now = known.isMirrored() ? mirrored(known) : disks.steady().of(vm, () -> current(vm));
     RegisteredVm entry = connector.catalog().require(vm);
     Layout layout = snapshot == null ? now : inSnapshot(entry, now, snapshot);
     if (layout.cloned.containsKey(VmBackup.NO_DISK)) {
