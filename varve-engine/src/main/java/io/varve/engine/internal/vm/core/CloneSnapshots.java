@@ -32,23 +32,24 @@ import org.jspecify.annotations.Nullable;
 /// unchanged, and is deleted once it has no clones.
 public record CloneSnapshots(Context context, VmRollbacksImpl rollbacks) {
 
-  /// The name of such a snapshot that equals the VM; null if there is none.
-  @Nullable String reusable(RegisteredVm vm, List<ResolvedDisk> disks) throws IOException {
+  /// The name of the VM's newest snapshot if it is such a one; otherwise null.
+  @Nullable String newest(RegisteredVm vm, List<ResolvedDisk> disks) {
     DiskRow first = disks.getFirst().disk();
-    UUID parent = Layers.active(context, first).parent();
-    SnapshotRow last =
-        parent == null || vm.isMirrored()
-            ? null
-            : context
-                .read(tx ->
-                    tx.snapshotOfLayer(parent)
-                        .filter(row ->
-                            row.disk().equals(first.id()) && isDedicated(tx, first.pool(), row)))
-                .orElse(null);
-    return last != null
-            && rollbacks.undo().equalsSnapshot(rollbacks.disks().of(vm.name()), last.name())
-        ? last.name()
-        : null;
+    return vm.isMirrored()
+        ? null
+        : context
+            .read(tx ->
+                tx.disk(first.id())
+                    .map(disk -> Layers.require(tx, disk.activeLayer()).parent())
+                    .flatMap(tx::snapshotOfLayer)
+                    .filter(
+                        row -> row.disk().equals(first.id()) && isDedicated(tx, first.pool(), row)))
+            .map(SnapshotRow::name)
+            .orElse(null);
+  }
+
+  boolean equalsVm(String vm, String snapshot) throws IOException {
+    return rollbacks.undo().equalsSnapshot(rollbacks.disks().of(vm), snapshot);
   }
 
   private static boolean isDedicated(CatalogTx tx, UUID pool, SnapshotRow row) {

@@ -85,7 +85,7 @@ public record VmClones(
         List<UUID> before = activeLayers(vm);
         try {
           List<VmCloneOutcome> made =
-              snapshot == null && !full && !setup.instant()
+              snapshot == null && !full && !setup.instant() && attempt < ATTEMPTS
                   ? makeReusing(vm, names, setup)
                   : make(vm, snapshot, names, full, setup);
           if (!made.isEmpty()) {
@@ -129,11 +129,16 @@ public record VmClones(
     RegisteredVm entry = connector.catalog().requireListed(vm);
     disks.settle(vm);
     List<ResolvedDisk> own = disks.recordedDisks(entry);
-    String reused = own.isEmpty() ? null : snapshots.reusable(entry, own);
+    String newest = own.isEmpty() ? null : snapshots.newest(entry, own);
     try {
-      return make(vm, reused, names, false, setup);
+      return make(
+          vm,
+          newest != null && snapshots.equalsVm(vm, newest) ? newest : null,
+          names,
+          false,
+          setup);
     } catch (IOException | VarveException e) {
-      if (reused == null || states.has(own.getFirst(), reused)) {
+      if (newest == null || states.has(own.getFirst(), newest)) {
         throw e;
       }
       return List.of();
