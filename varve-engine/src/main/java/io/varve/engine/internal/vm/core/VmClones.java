@@ -82,23 +82,13 @@ public record VmClones(
     return Problems.guard(() -> {
       requireFuture(context, setup.expires());
       for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
-        List<UUID> before = activeLayers(vm);
-        try {
-          List<VmCloneOutcome> made =
-              snapshot == null && !full && !setup.instant() && attempt < ATTEMPTS
-                  ? makeReusing(vm, names, setup)
-                  : make(vm, snapshot, names, full, setup);
-          if (!made.isEmpty()) {
-            return made;
-          }
-        } catch (RefusedException e) {
-          // The VM may have been read in the middle of a snapshot for another clone.
-          disks.settle(vm);
-          if (attempt == ATTEMPTS
-              || e.code() != ProblemCode.VM_REFUSED
-              || activeLayers(vm).equals(before)) {
-            throw e;
-          }
+        // The last attempt takes its own snapshot, which no other command deletes.
+        List<VmCloneOutcome> made =
+            snapshot == null && !full && !setup.instant() && attempt < ATTEMPTS
+                ? makeReusing(vm, names, setup)
+                : make(vm, snapshot, names, full, setup);
+        if (!made.isEmpty()) {
+          return made;
         }
       }
       throw new BusyException(
@@ -106,12 +96,6 @@ public record VmClones(
           "the disks of VM '" + vm + "' changed while it was cloned",
           "Run the command again.");
     });
-  }
-
-  private List<UUID> activeLayers(String vm) throws IOException {
-    return disks.recordedDisks(connector.catalog().requireListed(vm)).stream()
-        .map(disk -> disk.disk().activeLayer())
-        .toList();
   }
 
   static void requireFuture(Context context, @Nullable Instant expires) {
