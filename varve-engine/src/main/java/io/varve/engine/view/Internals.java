@@ -45,8 +45,8 @@ public interface Internals {
   Varve view(ProgressListener progress, Set<String> pools);
 
   /// Like [#view], for one command. Its calls share what they have read about the host's VMs, so a
-  /// list of VMs may be half a minute old. An operation always reads its own VM again. An
-  /// unrestricted view of such a view belongs to the same command.
+  /// list of VMs may be half a minute old. An operation always reads its own VM again. Called on
+  /// such a view with no pools, it returns a view that shares the same cache.
   Varve forCommand(ProgressListener progress, Set<String> pools);
 
   /// The names of the pools that have a disk of this name. Opens no image.

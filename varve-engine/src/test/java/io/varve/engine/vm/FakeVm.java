@@ -347,7 +347,7 @@ public final class FakeVm implements AutoCloseable {
     }
   }
 
-  /// As libvirt does, unlike a QMP monitor.
+  /// Accepts several connections at once, like libvirt. A QMP monitor accepts only one.
   public void acceptManyClients() {
     acceptsManyClients = true;
   }

@@ -39,8 +39,8 @@ public record Context(
     return command == null ? EngineCall.cache() : command;
   }
 
-  /// Like [#forRequest], with a cache for all its calls. It joins this context's command, unless it
-  /// sees other rows.
+  /// Like [#forRequest], with a cache for all its calls. It shares this context's cache, if there
+  /// is one, unless it is restricted to some pools.
   public Context forCommand(ProgressListener progress, Set<String> pools) {
     Context request = forRequest(progress, pools);
     CommandCache cache = command == null || !pools.isEmpty() ? new CommandCache() : command;

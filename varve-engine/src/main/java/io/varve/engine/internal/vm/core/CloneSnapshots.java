@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// unchanged, and is deleted once it has no clones.
 public record CloneSnapshots(Context context, VmRollbacksImpl rollbacks) {
 
-  /// The name of the VM's newest snapshot if it is such a one; otherwise null.
+  /// The name of the VM's newest snapshot if it was taken only for clones; otherwise null.
   @Nullable String newest(RegisteredVm vm, List<ResolvedDisk> disks) {
     DiskRow first = disks.getFirst().disk();
     return vm.isMirrored()
