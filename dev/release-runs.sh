@@ -111,6 +111,8 @@ entry full-guest 'the README with a full Debian guest, through UEFI and with a T
 entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports dev/full-guest/follow-readme
 entry full-guest-clones 'clones of the full guest with cloud-init and with virt-sysprep' full_guest dev/full-guest/clone-template
 entry full-guest-life 'resets of clones of the full guest, and 200 throwaway clones' full_guest dev/full-guest/clone-life
+entry full-guest-resume 'clones that resume from the memory of the full guest' full_guest dev/full-guest/clone-resume
+entry full-guest-resume-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports dev/full-guest/clone-resume
 entry full-guest-netplan 'clones of a full guest whose netplan file names its MAC address' full_guest dev/full-guest/clone-netplan
 entry package 'the guide, with the installed package under systemd' with_pages campaign tests 1 PackageGuideIT
 entry arm64 'a snapshot and a merge with an arm64 Java under qemu-aarch64' arm64

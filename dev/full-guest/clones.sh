@@ -56,13 +56,13 @@ create_network() {
   printf '%s\n' 'version: 2' 'ethernets:' '  enp1s0:' '    dhcp4: true' '    addresses: ["${address}"]' >network.yaml
 }
 
-# Defines and adopts the domain on debian.qcow2, and waits for its first boot.
+# boot_template [NETWORK]: defines and adopts the domain on debian.qcow2, and waits for its first boot.
 boot_template() {
   local name id key
   qemu-img convert -f raw -O qcow2 "$images/data.raw" data.qcow2
   virt-install -q --name debian --virt-type qemu --memory 512 --vcpus 1 --osinfo debian11 --import --noreboot \
     --boot uefi,firmware.feature0.name=secure-boot,firmware.feature0.enabled=no --tpm none \
-    --disk debian.qcow2 --disk data.qcow2 --network bridge=br0 --graphics none --noautoconsole
+    --disk debian.qcow2 --disk data.qcow2 --network "${1:-bridge=br0}" --graphics none --noautoconsole
   varve pool create main /srv/varve
   varve vm adopt debian --pool main
   varve vm start debian

@@ -123,6 +123,9 @@ public interface Vms {
   /// Resumes a VM from the memory saved with the current snapshot of its disks. Plain QEMU must
   /// have been started with `-incoming defer`; a libvirt VM is started by this call.
   ///
+  /// A fast clone resumes from its original's memory. Its guest gets its own identity through the
+  /// agent, and stays disconnected if that fails. A clone of plain QEMU must have no network.
+  ///
   /// @throws RefusedException if no memory was saved, or a disk was written to since
   VmView resume(String name);
 

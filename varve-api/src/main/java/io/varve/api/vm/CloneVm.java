@@ -42,13 +42,19 @@ public record CloneVm(
             "The libvirt network of all their interfaces, which needs an administrator; or `none`"
                 + " to remove them.")
         @Nullable String network,
-    @Doc("With `start`: wait up to this long, such as `5min`, for each guest's lease or agent.")
+    @Doc(
+            "With `start` or `resume`: wait up to this long, such as `5min`, for each guest's lease"
+                + " or agent.")
         @Nullable String waitFor,
     @AdminOnly
         @Doc(
             "First move the disks of a libvirt domain into a pool, which is created if their file"
                 + " system has none.")
-        boolean adopt) {
+        boolean adopt,
+    @Doc(
+            "Start fast clones from the snapshot's memory, each with its own identity. Check"
+                + " `started` in the result.")
+        boolean resume) {
   /// For one fast clone that is an exact copy.
   public static CloneVmBuilder of(String vm, @Nullable String snapshot, String name) {
     return CloneVmBuilder.builder().vm(vm).snapshot(snapshot).name(name);

@@ -23,7 +23,10 @@ public record ClonedVm(
     @Doc("The host name in its seed; null for an exact copy, or if the user data overrides it.")
         @Nullable String hostName,
     @Doc("Its `${address}` in the network configuration.") @Nullable String ipAddress,
-    @Doc("True if it was started. If that failed, `warnings` has the reason.") boolean started,
+    @Doc(
+            "True if it was started, or resumed with its own identity. If that failed, `warnings`"
+                + " has the reason.")
+        boolean started,
     @Doc("True if it lacks a disk of its snapshot, which `warnings` names.") boolean incomplete,
     @Doc(
             "With `waitFor`: the IP addresses of its guest, IPv4 first. Null if it has neither"
@@ -31,7 +34,8 @@ public record ClonedVm(
         @Nullable List<String> guestAddresses,
     @Doc("When upkeep deletes it; null for never.") @Nullable Instant expires) {
 
-  public ClonedVm withGuest(@Nullable List<String> addresses, List<String> allWarnings) {
+  public ClonedVm withGuest(
+      boolean isStarted, @Nullable List<String> addresses, List<String> allWarnings) {
     return new ClonedVm(
         name,
         address,
@@ -44,7 +48,7 @@ public record ClonedVm(
         monitorSocket,
         hostName,
         ipAddress,
-        started,
+        isStarted,
         incomplete,
         addresses,
         expires);

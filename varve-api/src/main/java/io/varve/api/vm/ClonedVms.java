@@ -27,8 +27,10 @@ public record ClonedVms(
 
   @Override
   public @Nullable Problem failedPart(Record request) {
+    boolean resume = request instanceof CloneVm one && one.resume();
     boolean start =
-        (request instanceof CloneVm one && one.start())
+        resume
+            || (request instanceof CloneVm one && one.start())
             || (request instanceof CloneVmGroup group && group.start());
     boolean waits =
         (request instanceof CloneVm one && one.waitFor() != null)
@@ -43,6 +45,8 @@ public record ClonedVms(
                 clone.name()
                     + (clone.incomplete()
                         ? " is incomplete"
-                        : clone.started() ? " has not answered" : " was not started")));
+                        : clone.started()
+                            ? " has not answered"
+                            : resume ? " is off or disconnected" : " was not started")));
   }
 }

@@ -14,4 +14,5 @@ public record ResetVm(
     @Doc("Keep the current state permanently, as a snapshot with this name.")
         @Nullable String keepAs,
     @Doc("Drop the current state. By default it is kept for 24 hours if it has changes.")
-        boolean discard) {}
+        boolean discard,
+    @Doc("Start the guest from the snapshot's memory, with its own identity.") boolean resume) {}

@@ -40,6 +40,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm clone shop@clean desk --count 20     # desk-001 to desk-020",
       "  varve vm clone debian@v1 lab --sysprep --ssh-key id_ed25519.pub --start",
       "  varve vm clone debian@v1 ci --expires 2h --start --wait",
+      "  varve vm clone db@warm test --resume --count 3 --wait",
       "  varve vm clone shop test --full --pool ssd",
       "  varve vm clone shop test --instant --start",
       "  varve vm clone shop@clean desk --count 5 --continue     # desk-021 to desk-025",
@@ -65,6 +66,13 @@ import picocli.CommandLine.Parameters;
             + " does the same for a Linux guest without cloud-init. Use it for a template that"
             + " has booted: it unties the network from the old MAC address, and with"
             + " --cloud-init makes cloud-init read the new seed.")
+@OptionGroup(
+    title = "Clones that are already running",
+    options = "--resume",
+    text =
+        "The snapshot needs --memory; without @SNAP, Varve takes one. A Linux guest gets its own"
+            + " host name, machine ID, SSH host keys, random state and network cards through its"
+            + " agent, and only then a connection. The secrets in its processes stay shared.")
 @OptionGroup(
     title = "Independent clones",
     options = {"--full", "--instant", "--pool"},
@@ -144,6 +152,9 @@ final class VmClone extends Action {
   @Option(names = "--start", description = "start the clones")
   boolean startClones;
 
+  @Option(names = "--resume", description = "start the clones from the snapshot's memory")
+  boolean resume;
+
   @Option(
       names = "--wait",
       arity = "0..1",
@@ -151,8 +162,8 @@ final class VmClone extends Action {
       fallbackValue = "5min",
       converter = SpanConverter.class,
       description =
-          "with --start: wait for each guest's lease or agent, and print its address (default:"
-              + " 5min)")
+          "with --start or --resume: wait for each guest's lease or agent, and print its address"
+              + " (default: 5min)")
   @Nullable String waitFor;
 
   @Option(
@@ -176,6 +187,7 @@ final class VmClone extends Action {
     VmSnapshots.Point point = source.contains("@") ? VmSnapshots.Point.of(source, null) : null;
     VmListArgument list = VmListArgument.of(session, point == null ? source : point.vm(), true);
     list.refuse(firstAddress != null, "--first-address");
+    list.refuse(resume, "--resume");
     CloneVmBuilder request =
         CloneVm.of(list.single(), point == null ? null : point.snapshot(), name)
             .full(full)
@@ -189,6 +201,7 @@ final class VmClone extends Action {
             .firstAddress(firstAddress)
             .sysprep(sysprep)
             .start(startClones)
+            .resume(resume)
             .waitFor(waitFor)
             .expires(Times.future(session, expires))
             .network(network);
@@ -264,7 +277,7 @@ final class VmClone extends Action {
     if (!made.shared().isEmpty()) {
       lines.add("shared with %s:".formatted(vm));
       lines.add("  " + String.join(", ", made.shared()));
-      if (!sysprep) {
+      if (!sysprep && !resume) {
         lines.add(
             userData == null && sshKeys.isEmpty() && networkConfig == null
                 ? "  for a new identity, clone with --cloud-init, --ssh-key or --sysprep"
@@ -322,7 +335,11 @@ final class VmClone extends Action {
         VmText.changes(
             clone.changes().stream().filter(each -> !listed.contains(each.item())).toList()));
     clone.warnings().forEach(warning -> lines.add("  ! " + warning));
-    lines.addAll(clone.started() ? List.of("  started") : start(clone));
+    if (clone.started()) {
+      lines.add(resume ? "  resumed" : "  started");
+    } else if (!resume) {
+      lines.addAll(start(clone));
+    }
     List<String> addresses = clone.guestAddresses();
     if (addresses != null) {
       lines.add(

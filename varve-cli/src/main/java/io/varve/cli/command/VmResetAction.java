@@ -38,6 +38,7 @@ import picocli.CommandLine.Parameters;
     footer = {
       "  varve vm reset alice",
       "  varve vm reset alice --to shop@mar --keep-as february",
+      "  varve vm reset test-001 --resume --discard --yes",
       "  varve vm reset --all --to shop@mar --yes",
     })
 final class VmResetAction extends Action {
@@ -64,6 +65,11 @@ final class VmResetAction extends Action {
       split = ",",
       description = "leave these disks as they are, also in later resets; none ends that")
   List<String> exclude = new ArrayList<>();
+
+  @Option(
+      names = "--resume",
+      description = "start them from the snapshot's memory, each with its own identity")
+  boolean resume;
 
   @Mixin RevertText.Keeping keeping = new RevertText.Keeping();
 
@@ -106,13 +112,12 @@ final class VmResetAction extends Action {
     Vm vm = session.call(VmOperations.SHOW_WITHOUT_SPACE, new VmRequest(revert.vm())).vm();
     if (vm.origin() == null
         || !revert.snapshot().equals(vm.origin().snapshot())
-        || revert.resume()
         || revert.restoreDefinition()
         || revert.fetchFrom() != null
         || vm.snapshots().stream().anyMatch(own -> own.name().equals(revert.snapshot()))) {
       return false;
     }
-    if (vm.status() != VmStatus.OFF && !revert.restart()) {
+    if (vm.status() != VmStatus.OFF && !revert.restart() && !revert.resume()) {
       throw new UsageException(
           "VM '%s' is not off".formatted(vm.name()),
           "add --restart, or run: varve vm reset " + vm.name());
@@ -121,6 +126,7 @@ final class VmResetAction extends Action {
     reset.what = revert.vm();
     reset.keeping.keepAs = revert.keepAs();
     reset.keeping.discard = revert.discard();
+    reset.resume = revert.resume();
     reset.dryRun = dryRun;
     reset.run(session);
     return true;
@@ -150,7 +156,7 @@ final class VmResetAction extends Action {
   }
 
   private ResetVm request(String vm) {
-    return new ResetVm(vm, to, exclude, keeping.keepAs, keeping.discard);
+    return new ResetVm(vm, to, exclude, keeping.keepAs, keeping.discard, resume);
   }
 
   /// As in a revert, only a restart or a loss needs a confirmation.
@@ -178,14 +184,16 @@ final class VmResetAction extends Action {
     return Objects.requireNonNullElse(reset.version(), "its first state");
   }
 
-  private static List<String> planned(VmReset plan) {
+  private List<String> planned(VmReset plan) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "vm %s: would be reset to %s; %s"
             .formatted(
                 plan.vm(),
                 version(plan),
-                plan.restarts() ? "the guest would restart" : "it would stay off"));
+                resume
+                    ? "the guest would resume"
+                    : plan.restarts() ? "the guest would restart" : "it would stay off"));
     lines.add("  disks: " + String.join(", ", plan.disks()));
     if (!plan.keptDisks().isEmpty()) {
       lines.add("  would keep: " + String.join(", ", plan.keptDisks()));
@@ -200,7 +208,10 @@ final class VmResetAction extends Action {
     List<String> lines = new ArrayList<>();
     lines.add(
         "vm %s: at %s, %s"
-            .formatted(done.vm(), version(done), done.restarts() ? "running" : "off"));
+            .formatted(
+                done.vm(),
+                version(done),
+                resume ? "resumed" : done.restarts() ? "running" : "off"));
     if (!done.keptDisks().isEmpty()) {
       lines.add("  kept: " + String.join(", ", done.keptDisks()));
     }
@@ -211,7 +222,7 @@ final class VmResetAction extends Action {
                   keeping.keepAs == null ? " within 24 hours" : "",
                   done.vm(),
                   done.undoSnapshot(),
-                  done.restarts() ? " --restart" : ""));
+                  done.restarts() || resume ? " --restart" : ""));
     }
     return lines;
   }

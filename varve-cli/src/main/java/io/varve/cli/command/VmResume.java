@@ -18,6 +18,9 @@ import picocli.CommandLine.Parameters;
           + " itself. Start plain QEMU with its original command line, the new paths of its disks"
           + " and '-incoming defer'. The QEMU version, machine type and devices must match the"
           + " snapshot; differences are reported before anything changes.",
+      "",
+      "An unchanged fast clone resumes from its original's memory, as with 'varve vm clone"
+          + " --resume'. With plain QEMU, it must have no network.",
     },
     footerHeading = "%nExample:%n",
     footer = {

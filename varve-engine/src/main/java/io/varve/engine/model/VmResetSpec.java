@@ -11,11 +11,16 @@ import org.jspecify.annotations.Nullable;
 ///   earlier choice, and [#NONE] alone ends it
 /// @param keepAs keep the replaced state permanently, as a snapshot with this name
 /// @param discard do not keep the replaced state
+/// @param resume start the guest from the snapshot's memory, as [io.varve.engine.Vms#resume] does
 public record VmResetSpec(
-    @Nullable String to, Set<String> exclude, @Nullable String keepAs, boolean discard) {
+    @Nullable String to,
+    Set<String> exclude,
+    @Nullable String keepAs,
+    boolean discard,
+    boolean resume) {
   public static final String NONE = "none";
 
-  public static final VmResetSpec PLAIN = new VmResetSpec(null, Set.of(), null, false);
+  public static final VmResetSpec PLAIN = new VmResetSpec(null, Set.of(), null, false, false);
 
   /// @throws IllegalArgumentException if the state is to be both kept and discarded
   public VmResetSpec {

@@ -35,7 +35,25 @@ public final class Names {
   private static final int LONGEST_ECHO = 80;
   private static final int LONGEST_TEXT = 255;
 
+  private static final String LABEL = "[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?";
+
   private Names() {}
+
+  /// The host name that the guest of a clone gets.
+  public static String hostName(String clone) {
+    return clone.replace('_', '-');
+  }
+
+  /// @param dots whether it may have several labels
+  /// @throws InvalidRequestException unless [#hostName] is valid
+  public static void checkHostName(String clone, boolean dots) {
+    if (!hostName(check("VM", clone)).matches(dots ? LABEL + "(\\." + LABEL + ")*" : LABEL)) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "'" + clone + "' cannot be the host name of a clone",
+          "Use only ASCII letters, digits and '-'.");
+    }
+  }
 
   public static boolean isValid(String name) {
     return RULE.matcher(name).matches()

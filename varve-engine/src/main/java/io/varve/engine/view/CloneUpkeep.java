@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.model.VmResetSpec;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.UUID;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /// The operations on clones that only Varve's own commands need. Thread-safe.
 public interface CloneUpkeep {
@@ -18,6 +21,16 @@ public interface CloneUpkeep {
       VmResetSpec spec,
       boolean dryRun,
       Function<String, VmTemplates.Preparation> preparations);
+
+  /// Starts unchanged clones from the memory of their snapshot, each with its own identity.
+  ///
+  /// @return the failures, by clone. Such a clone is off or disconnected
+  SequencedMap<String, VarveException> resume(List<String> clones);
+
+  /// Refuses a libvirt domain whose clones could not resume its present memory.
+  ///
+  /// @param network see [io.varve.engine.model.VmCloneSpec#network]
+  void requireResumable(String vm, String address, int count, @Nullable String network);
 
   /// Sets the links of an exact copy down that has never run, if its original is on its network.
   void isolate(String vm);

@@ -42,6 +42,8 @@ public interface VmTemplates {
   /// @param restricted see [io.varve.engine.vm.SnapshotDefinition.Trust#RESTRICTED]
   /// @param expires see [io.varve.engine.model.VmCloneSpec#expires]
   /// @param network see [io.varve.engine.model.VmCloneSpec#network]
+  /// @param resume the clones get the hardware that the snapshot's memory needs, and are refused if
+  ///   [CloneUpkeep#resume] could not start them
   record Setup(
       @Nullable Function<String, byte[]> seeds,
       @Nullable Preparation preparation,
@@ -51,14 +53,25 @@ public interface VmTemplates {
       boolean restricted,
       @Nullable Instant expires,
       @Nullable String network,
-      GuestCheck check) {
+      GuestCheck check,
+      boolean resume) {
     public static final Setup EXACT_COPY = new Setup(null, null, false);
 
     public Setup(
         @Nullable Function<String, byte[]> seeds,
         @Nullable Preparation preparation,
         boolean needsDefinition) {
-      this(seeds, preparation, needsDefinition, null, false, false, null, null, GuestCheck.NONE);
+      this(
+          seeds,
+          preparation,
+          needsDefinition,
+          null,
+          false,
+          false,
+          null,
+          null,
+          GuestCheck.NONE,
+          false);
     }
 
     public Setup withStorage(@Nullable String newPool, boolean isInstant) {
@@ -71,7 +84,8 @@ public interface VmTemplates {
           restricted,
           expires,
           network,
-          check);
+          check,
+          resume);
     }
 
     public Setup withRestriction(boolean isRestricted) {
@@ -84,7 +98,8 @@ public interface VmTemplates {
           isRestricted,
           expires,
           network,
-          check);
+          check,
+          resume);
     }
 
     public Setup withOptions(
@@ -98,7 +113,22 @@ public interface VmTemplates {
           restricted,
           newExpires,
           newNetwork,
-          newCheck);
+          newCheck,
+          resume);
+    }
+
+    public Setup withResume(boolean resumes) {
+      return new Setup(
+          seeds,
+          preparation,
+          needsDefinition,
+          pool,
+          instant,
+          restricted,
+          expires,
+          network,
+          check,
+          resumes);
     }
   }
 

@@ -208,4 +208,9 @@ public interface RunningVm extends DiskWriter, GuestControl {
   /// @throws VmException with the fix if it cannot be resumed, or with the differences if its
   ///   configuration has changed. The call has no effect then
   void loadMemory(SavedMemory memory) throws VmException;
+
+  /// False only if the guest certainly has no network card.
+  default boolean hasNetwork() throws VmException {
+    return true;
+  }
 }

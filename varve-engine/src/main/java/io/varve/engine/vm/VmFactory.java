@@ -111,6 +111,10 @@ public interface VmFactory {
     return List.of();
   }
 
+  default MemoryClone memoryClone() throws VmException {
+    throw new VmException("Varve cannot resume a clone of this kind of VM", "");
+  }
+
   /// Like [StoredVm#copy], for an original that no longer exists. It needs [VmCopy#snapshot], with
   /// a definition that [#drives] accepts.
   ///

@@ -145,6 +145,8 @@ enum Call {
   ATTACH("virDomainAttachDeviceFlags", 3),
   /// `int virDomainDetachDeviceFlags(virDomainPtr domain, const char *xml, unsigned int flags)`
   DETACH("virDomainDetachDeviceFlags", 3),
+  /// `int virDomainUpdateDeviceFlags(virDomainPtr domain, const char *xml, unsigned int flags)`
+  UPDATE("virDomainUpdateDeviceFlags", 3),
   /// `virDomainSnapshotPtr virDomainSnapshotCreateXML(virDomainPtr domain, const char *xmlDesc,
   /// unsigned int flags)`
   SNAPSHOT("virDomainSnapshotCreateXML", 3),
@@ -234,6 +236,9 @@ enum Call {
   /// ninfiles, int *infiles, unsigned int *noutfiles, int **outfiles, char **result, unsigned int
   /// flags)`, in [Library#QEMU_FILE] since libvirt 8.2
   MONITOR_COMMAND_WITH_FILES("virDomainQemuMonitorCommandWithFiles", 8),
+  /// `char *virDomainQemuAgentCommand(virDomainPtr domain, const char *cmd, int timeout, unsigned
+  /// int flags)`, in [Library#QEMU_FILE]
+  AGENT_COMMAND("virDomainQemuAgentCommand", 4),
   /// `int virDomainBackupBegin(virDomainPtr domain, const char *backupXML, const char
   /// *checkpointXML, unsigned int flags)`
   BEGIN_BACKUP("virDomainBackupBegin", 4),

@@ -44,7 +44,7 @@ final class Library {
   private Library(SymbolLookup libvirt) {
     SymbolLookup libc = Linker.nativeLinker().defaultLookup();
     for (Call call : Call.values()) {
-      if (call != Call.MONITOR_COMMAND && call != Call.MONITOR_COMMAND_WITH_FILES) {
+      if (!call.symbol.startsWith("virDomainQemu")) {
         addresses.put(call, (call == Call.FREE ? libc : libvirt).findOrThrow(call.symbol));
       }
     }

@@ -17,6 +17,9 @@ public final class LibvirtConnection implements AutoCloseable {
   /// `VIR_DOMAIN_SAVE_RUNNING`
   private static final int RESTORE_RUNNING = 2;
 
+  /// `VIR_DOMAIN_SAVE_PAUSED`
+  private static final int RESTORE_PAUSED = 4;
+
   /// `VIR_DOMAIN_START_PAUSED`
   private static final int PAUSED = 1;
 
@@ -203,11 +206,20 @@ public final class LibvirtConnection implements AutoCloseable {
   /// @param xml what the domain is started with. A guest notices no other disk files; libvirt
   ///   refuses what it would notice
   public void restore(Path memory, String xml) throws LibvirtException {
+    restore(memory, xml, RESTORE_RUNNING);
+  }
+
+  /// Like [#restore(Path, String)], and leaves the guest paused.
+  public void restorePaused(Path memory, String xml) throws LibvirtException {
+    restore(memory, xml, RESTORE_PAUSED);
+  }
+
+  private void restore(Path memory, String xml, int flags) throws LibvirtException {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment from = arena.allocateFrom(memory.toString());
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(Call.RESTORE, connection, from, text, RESTORE_RUNNING);
+      library.number(Call.RESTORE, connection, from, text, flags);
     }
   }
 

@@ -342,6 +342,25 @@ public final class LibvirtDomain implements AutoCloseable {
     }
   }
 
+  /// `virDomainUpdateDeviceFlags`, for the guest that runs.
+  public void update(String xml) throws LibvirtException {
+    MemorySegment domain = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      library.number(Call.UPDATE, domain, arena.allocateFrom(xml), AFFECT_LIVE);
+    }
+  }
+
+  /// `virDomainQemuAgentCommand`: sends JSON to the guest agent, and returns its reply. libvirt
+  /// marks the domain as tainted until QEMU exits.
+  public String agent(String command, int timeoutSeconds) throws LibvirtException {
+    MemorySegment domain = pointer();
+    library.loadQemuFunction(Call.AGENT_COMMAND);
+    try (Arena arena = Arena.ofConfined()) {
+      return library.takeText(
+          Call.AGENT_COMMAND, domain, arena.allocateFrom(command), timeoutSeconds, 0);
+    }
+  }
+
   /// `virDomainSnapshotCreateXML`
   ///
   /// @param xml a `domainsnapshot`

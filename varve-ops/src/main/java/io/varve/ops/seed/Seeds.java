@@ -11,12 +11,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The NoCloud seeds of one request. The constructor refuses bad input.
 public final class Seeds {
-  private static final String LABEL = "[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?";
 
   /// cloud-init keeps the machine ID, from which systemd-networkd derives its DHCP identity. This
   /// is vendor data and a boot hook, so that no key of the user data replaces it. The new ID is
@@ -143,15 +141,7 @@ public final class Seeds {
 
   /// @param series a number follows each name, so it cannot have a domain
   private void checkNames(boolean series) {
-    Pattern valid =
-        Pattern.compile(series && names.size() > 1 ? LABEL : LABEL + "(\\." + LABEL + ")*");
-    for (String name : names) {
-      if (!valid.matcher(hostName(Names.check("VM", name))).matches()) {
-        throw ApiException.usage(
-            "'" + name + "' cannot be the host name of a clone",
-            "Use only ASCII letters, digits and '-'.");
-      }
-    }
+    names.forEach(name -> Names.checkHostName(name, !series || names.size() == 1));
   }
 
   private void checkNetwork(Consumer<String> warnings) {
@@ -169,7 +159,7 @@ public final class Seeds {
   }
 
   public String hostName(String clone) {
-    return clone.replace('_', '-');
+    return Names.hostName(clone);
   }
 
   /// Null unless the clone gets its `${address}`.

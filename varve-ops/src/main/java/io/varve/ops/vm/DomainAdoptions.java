@@ -360,6 +360,15 @@ final class DomainAdoptions {
             "domain '%s' has no snapshot '%s'".formatted(original.vm(), snapshot),
             "Omit the snapshot to clone its present state.");
       }
+      if (request.resume() && snapshot == null) {
+        Step step =
+            steps.stream().filter(each -> each.preview.equals(original)).findAny().orElseThrow();
+        context
+            .internals()
+            .cloneUpkeep()
+            .requireResumable(
+                original.vm(), VmAddresses.LIBVIRT + step.domain, names.size(), request.network());
+      }
       String target = request.targetPool();
       if (target != null && !target.equals(original.pool())) {
         context.varve().pools().show(target);

@@ -45,7 +45,8 @@ final class VmCloneHandlers {
             request.to(),
             Set.copyOf(Objects.requireNonNullElse(request.exclude(), List.of())),
             request.keepAs(),
-            request.discard());
+            request.discard(),
+            request.resume());
     OwnJobs.Queued<VmResetOutcome> queued =
         context
             .internals()

@@ -28,6 +28,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.disk.DiskResults;
 import io.varve.ops.export.ExportHandlers;
+import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.BackupPoolGuard;
@@ -50,6 +51,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Creates VMs from another VM.
 final class VmCloning {
+  private static final List<String> SHARED_BY_RESUMED =
+      List.of(
+          "the secrets and random state in the memory of processes",
+          "boot ID",
+          "file system UUIDs");
+
   private VmCloning() {}
 
   static ClonedVms create(CloneVm request, OperationContext context) throws IOException {
@@ -75,8 +82,19 @@ final class VmCloning {
 
   static void checkOptions(CloneVm request, OperationContext context) {
     Remarks.parse(context, request.expires(), null);
-    if (Fields.duration("waitFor", request.waitFor()) != null && !request.start()) {
+    if (Fields.duration("waitFor", request.waitFor()) != null
+        && !request.start()
+        && !request.resume()) {
       throw ApiException.usage("waiting for a clone needs `start`", "add `start`");
+    }
+    if (request.resume() && (request.full() || request.instant())) {
+      throw ApiException.usage(
+          "only a fast clone can resume", "omit `full` and `instant`, and flatten the clone later");
+    }
+    if (request.resume() && (request.sysprep() || Seeds.areNeeded(request))) {
+      throw ApiException.usage(
+          "a resumed guest does not boot, so cloud-init and virt-sysprep cannot change it",
+          "omit their options: `resume` gives each clone its own identity");
     }
     if (request.network() != null
         && !request.network().equals(VmCloneSpec.NO_NETWORK)
@@ -133,6 +151,7 @@ final class VmCloning {
                 seeds == null || request.sysprep()
                     ? VmTemplates.GuestCheck.NONE
                     : new CloudInitCheck(context))
+            .withResume(request.resume())
             .withRestriction(!context.caller().has(Permission.ADMINISTER));
     List<ClonedVm> clones = new ArrayList<>();
     for (VmCloneOutcome clone :
@@ -149,7 +168,8 @@ final class VmCloning {
       List<String> warnings = new ArrayList<>(clone.warnings());
       boolean served =
           !clone.served().isEmpty() && clone.address() != null && serve(clone, context, warnings);
-      boolean started = request.start() && start(clone.name(), context, warnings);
+      boolean started =
+          request.start() && !request.resume() && start(clone.name(), context, warnings);
       clones.add(
           new ClonedVm(
               clone.name(),
@@ -168,6 +188,9 @@ final class VmCloning {
               null,
               expires));
     }
+    if (request.resume()) {
+      resume(clones, context);
+    }
     Duration patience = Fields.duration("waitFor", request.waitFor());
     long began = System.nanoTime();
     if (patience != null) {
@@ -177,21 +200,41 @@ final class VmCloning {
               : clone);
     }
     return new ClonedVms(
-        clones, shared(seeds), request.instant() ? jobs(clones, context) : List.of(), null);
+        clones,
+        request.resume() ? SHARED_BY_RESUMED : shared(seeds),
+        request.instant() ? jobs(clones, context) : List.of(),
+        null);
+  }
+
+  private static void resume(List<ClonedVm> clones, OperationContext context) {
+    Map<String, VarveException> failures =
+        context.internals().cloneUpkeep().resume(clones.stream().map(ClonedVm::name).toList());
+    clones.replaceAll(clone -> {
+      VarveException failure = failures.get(clone.name());
+      if (failure != null) {
+        return clone.withGuest(false, null, warnings(clone, failure));
+      }
+      ClusterVms.recordPower(context, clone.name(), true);
+      return clone.withGuest(true, null, clone.warnings());
+    });
+  }
+
+  private static List<String> warnings(ClonedVm clone, VarveException failure) {
+    return Stream.concat(
+            clone.warnings().stream(), Stream.of(failure.reason() + ". " + failure.cure()))
+        .toList();
   }
 
   private static ClonedVm await(ClonedVm clone, Duration timeout, OperationContext context) {
     try {
       return clone.withGuest(
+          true,
           context.varve().vms().lifecycle().awaitAddresses(clone.name(), timeout),
           clone.warnings());
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      return clone.withGuest(
-          null,
-          Stream.concat(clone.warnings().stream(), Stream.of(e.reason() + ". " + e.cure()))
-              .toList());
+      return clone.withGuest(true, null, warnings(clone, e));
     }
   }
 

@@ -249,7 +249,7 @@ class CloneResetIT {
         step,
         1,
         VmOperations.RESET,
-        new ResetVm("alice", "gold@v2", null, "kept", false));
+        new ResetVm("alice", "gold@v2", null, "kept", false, false));
     vms.ok("vm start alice");
 
     boolean moved = vms.ok("vm show alice").contains("clone of gold@v2");

@@ -108,6 +108,11 @@ final class Definition {
         .ifPresent(processor -> root().appendChild(document.importNode(processor, true)));
   }
 
+  boolean hasAgentChannel() {
+    return Xml.descendants(root(), "devices", "channel", "target").stream()
+        .anyMatch(target -> target.getAttribute("name").equals(GuestClock.CHANNEL));
+  }
+
   /// Only the definition of a running domain has the state of its channels.
   boolean hasConnectedAgent() {
     return Xml.descendants(root(), "devices", "channel", "target").stream()

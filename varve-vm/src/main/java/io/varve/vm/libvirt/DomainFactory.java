@@ -5,6 +5,7 @@ import io.varve.engine.file.Presence;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.FirmwareStore;
+import io.varve.engine.vm.MemoryClone;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VariablesFile;
@@ -286,6 +287,11 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
+  public MemoryClone memoryClone() {
+    return new DomainMemoryClone(this);
+  }
+
+  @Override
   public VmImages images() {
     return new DomainImages(address, this);
   }
@@ -324,7 +330,7 @@ final class DomainFactory implements VmFactory {
     void run(Domain domain) throws VmException, LibvirtException;
   }
 
-  private interface DomainQuery<T> {
+  interface DomainQuery<T> {
     T run(Domain domain) throws IOException;
   }
 
@@ -337,7 +343,7 @@ final class DomainFactory implements VmFactory {
         });
   }
 
-  private <T> T withDomain(String action, DomainQuery<T> query) throws VmException {
+  <T> T withDomain(String action, DomainQuery<T> query) throws VmException {
     return call(
         action,
         connection -> {

@@ -26,7 +26,7 @@ record DomainInterfaces(Domain domain) {
   private static final Set<String> GUEST_SIDE =
       Set.of("mac", "model", "address", "boot", "rom", "alias", "acpi", "filterref", "bandwidth");
 
-  private static List<Element> of(Definition definition) {
+  static List<Element> of(Definition definition) {
     return Xml.descendants(definition.root(), "devices", "interface");
   }
 
@@ -69,9 +69,7 @@ record DomainInterfaces(Domain domain) {
     List<String> commands = new ArrayList<>();
     for (Element each : of(definition)) {
       if (networks(each).anyMatch(taken::contains)) {
-        Xml.child(each, "link")
-            .orElseGet(() -> Xml.add(each, "link"))
-            .setAttribute("state", "down");
+        setLink(each, false);
       }
       if (!isUp(each)) {
         String command =
@@ -118,13 +116,20 @@ record DomainInterfaces(Domain domain) {
                 .map(name -> name + " " + source.getAttribute(name)));
   }
 
-  private static boolean isUp(Element card) {
+  static void setLink(Element card, boolean up) {
+    Xml.remove(card, "link");
+    if (!up) {
+      Xml.add(card, "link").setAttribute("state", "down");
+    }
+  }
+
+  static boolean isUp(Element card) {
     return Xml.child(card, "link")
         .filter(link -> link.getAttribute("state").equals("down"))
         .isEmpty();
   }
 
-  private static String mac(Element card) {
+  static String mac(Element card) {
     return Xml.child(card, "mac").map(mac -> mac.getAttribute("address")).orElse("");
   }
 
@@ -137,8 +142,7 @@ record DomainInterfaces(Domain domain) {
     Definition live = domain.now();
     List<Element> cards = of(live).stream().filter(DomainInterfaces::isUp).toList();
     if (cards.stream().noneMatch(card -> card.getAttribute("type").equals("network"))
-        && Xml.descendants(live.root(), "devices", "channel", "target").stream()
-            .noneMatch(target -> target.getAttribute("name").equals(GuestClock.CHANNEL))) {
+        && !live.hasAgentChannel()) {
       throw new VmException(
           "'%s' has no channel for a guest agent, and is not connected to a network of libvirt"
               .formatted(domain.name()),

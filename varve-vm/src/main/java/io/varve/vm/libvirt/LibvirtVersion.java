@@ -12,6 +12,9 @@ final class LibvirtVersion {
   /// UEFI variables in a qcow2 file.
   static final long QCOW2_VARIABLES = 9_002_000;
 
+  /// A restore opens the save image twice, and reads its header each time.
+  static final long REOPENS_SAVE_IMAGE = 11_001_000;
+
   /// The `model` of a USB disk.
   static final long USB_MODELS = 11_005_000;
 

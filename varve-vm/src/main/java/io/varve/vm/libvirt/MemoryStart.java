@@ -24,7 +24,7 @@ record MemoryStart(Domain domain, SavedMemory memory) {
           + " --keep-definition.";
 
   /// Not `TMPDIR`, which the daemon may be unable to enter.
-  private static final Path TRIAL_FOLDER = Path.of("/tmp");
+  static final Path TEMPORARY = Path.of("/tmp");
 
   void run() throws VmException, LibvirtException {
     if (domain.state() != VmState.OFF) {
@@ -49,19 +49,20 @@ record MemoryStart(Domain domain, SavedMemory memory) {
   /// Runs libvirt's comparison without a start. Its only call for that rewrites the image, so it
   /// gets a temporary one without memory. Returns a warning if libvirt cannot open that.
   List<String> check(Definition stored) throws VmException, LibvirtException {
-    // The system daemon can open any file.
-    QemuUser daemonUser =
-        StateFolders.of(domain.uri(), domain.connection()).equals(StateFolders.SYSTEM)
-            ? null
-            : QemuUser.of(stored, domain.connection().capabilities(), domain.uri()).orElse(null);
+    String next = complete(stored).xml();
+    return compare(
+        SavedImage.withoutMemory(memory, stored),
+        next,
+        CURE + " To boot from the snapshot instead, use --restart.");
+  }
+
+  /// @param image one without memory
+  List<String> compare(byte[] image, String next, String cure) throws VmException {
     try {
-      String next = complete(stored).xml();
-      Path trial = Files.createTempFile(TRIAL_FOLDER, "varve-trial-", ".save");
+      Path trial = Files.createTempFile(TEMPORARY, "varve-trial-", ".save");
       try (Closeable _ = () -> Files.delete(trial)) {
-        Files.write(trial, SavedImage.withoutMemory(memory, stored));
-        if (daemonUser != null) {
-          daemonUser.take(trial);
-        }
+        Files.write(trial, image);
+        shareWithDaemon(trial);
         domain.connection().defineSaveImage(trial, next);
       }
       return List.of();
@@ -73,7 +74,7 @@ record MemoryStart(Domain domain, SavedMemory memory) {
         throw new VmException(
             "the saved memory does not fit the definition of '%s': %s"
                 .formatted(domain.name(), e.getMessage()),
-            CURE + " To boot from the snapshot instead, use --restart.",
+            cure,
             e);
       }
       return List.of(
@@ -82,8 +83,19 @@ record MemoryStart(Domain domain, SavedMemory memory) {
     }
   }
 
+  /// The system daemon can open any file, and another one only those of its user.
+  void shareWithDaemon(Path file) throws IOException {
+    if (!StateFolders.of(domain.uri(), domain.connection()).equals(StateFolders.SYSTEM)) {
+      Optional<QemuUser> user =
+          QemuUser.of(domain.now(), domain.connection().capabilities(), domain.uri());
+      if (user.isPresent()) {
+        user.get().take(file);
+      }
+    }
+  }
+
   /// Adds to a stored definition what libvirt decides at a boot or while the guest runs.
-  private Definition complete(Definition stored) throws VmException, LibvirtException {
+  Definition complete(Definition stored) throws VmException, LibvirtException {
     SavedImage.requireKnownEmulator(memory.file(), stored);
     Definition saved = Definition.parse(memory.definition());
     requireSameMedia(saved, stored);

@@ -25,6 +25,9 @@ final class SavedImage {
   private static final int PADDING = 64 << 10;
   private static final int HEADER = 92;
   private static final int LENGTH_AT = 20;
+  private static final int FORMAT_AT = 28;
+  private static final int COOKIE_AT = 32;
+  private static final int SPARSE = 6;
   private static final int MAX_LENGTH = 16 << 20;
   private static final Pattern INSTALLED =
       Pattern.compile("/usr/(bin|libexec)/(kvm|qemu-kvm|qemu-system-\\w+)");
@@ -50,15 +53,62 @@ final class SavedImage {
 
   /// What precedes an uncompressed migration stream.
   static byte[] header(String xml, int spareBytes) {
-    byte[] text = xml.getBytes(UTF_8);
-    int length = text.length + spareBytes + PADDING;
-    return ByteBuffer.allocate(HEADER + length)
-        .order(ByteOrder.nativeOrder())
-        .put(MAGIC.getBytes(UTF_8))
-        .putInt(VERSION)
-        .putInt(length)
-        .put(HEADER, text)
-        .array();
+    return new Header(0, xml, "", 0).encode(spareBytes);
+  }
+
+  /// The part of an image that precedes QEMU's migration stream.
+  ///
+  /// @param format of the stream; 0 unless it is compressed or sparse
+  /// @param cookie libvirt's own data, such as the CPU that it had chosen
+  /// @param streamOffset in the image that it was read from
+  record Header(int format, String xml, String cookie, long streamOffset) {
+
+    /// @throws IOException if the file is not a save image of the known version
+    static Header read(Path image) throws IOException {
+      try (InputStream in = Files.newInputStream(image)) {
+        ByteBuffer fixed = ByteBuffer.wrap(in.readNBytes(HEADER)).order(ByteOrder.nativeOrder());
+        int length = fixed.limit() == HEADER ? fixed.getInt(LENGTH_AT) : 0;
+        if (length <= 0 || length > MAX_LENGTH || fixed.getInt(MAGIC.length()) != VERSION) {
+          throw new IOException("it is not a libvirt save image of version " + VERSION);
+        }
+        byte[] data = in.readNBytes(length);
+        int cookieAt = fixed.getInt(COOKIE_AT);
+        return new Header(
+            fixed.getInt(FORMAT_AT),
+            text(data, 0),
+            cookieAt > 0 && cookieAt < data.length ? text(data, cookieAt) : "",
+            HEADER + length);
+      }
+    }
+
+    private static String text(byte[] data, int from) {
+      return new String(data, from, data.length - from, UTF_8).split("\0", 2)[0];
+    }
+
+    /// QEMU seeks in such a stream.
+    boolean isSparse() {
+      return format == SPARSE;
+    }
+
+    Header withXml(String other) {
+      return new Header(format, other, cookie, streamOffset);
+    }
+
+    byte[] encode(int spareBytes) {
+      byte[] text = (xml + '\0').getBytes(UTF_8);
+      byte[] extra = cookie.getBytes(UTF_8);
+      int length = text.length + extra.length + spareBytes + PADDING;
+      return ByteBuffer.allocate(HEADER + length)
+          .order(ByteOrder.nativeOrder())
+          .put(MAGIC.getBytes(UTF_8))
+          .putInt(VERSION)
+          .putInt(LENGTH_AT, length)
+          .putInt(FORMAT_AT, format)
+          .putInt(COOKIE_AT, extra.length == 0 ? 0 : text.length)
+          .put(HEADER, text)
+          .put(HEADER + text.length, extra)
+          .array();
+    }
   }
 
   private static void requireKnownEmulator(String xml, Definition domain)
@@ -86,14 +136,7 @@ final class SavedImage {
       if (!Files.isReadable(image) && Files.getAttribute(image, "unix:uid").equals(0)) {
         return null;
       }
-      try (InputStream in = Files.newInputStream(image)) {
-        ByteBuffer header = ByteBuffer.wrap(in.readNBytes(HEADER)).order(ByteOrder.nativeOrder());
-        int length = header.limit() == HEADER ? header.getInt(LENGTH_AT) : 0;
-        if (length <= 0 || length > MAX_LENGTH) {
-          throw new IOException("it is not a libvirt save image");
-        }
-        return new String(in.readNBytes(length), UTF_8).split("\0", 2)[0];
-      }
+      return Header.read(image).xml();
     } catch (IOException e) {
       throw new VmException(
           "cannot read %s: %s".formatted(image, e.getMessage()),

@@ -404,6 +404,14 @@ final class QmpVm implements RunningVm {
   }
 
   @Override
+  public boolean hasNetwork() throws VmException {
+    return !monitor
+        .ask("human-monitor-command", "command-line", "info network")
+        .text("return")
+        .isBlank();
+  }
+
+  @Override
   public void loadMemory(SavedMemory memory) throws VmException {
     new MemoryLoad(monitor).run(memory, definition());
   }

@@ -5,6 +5,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.access.machine.HostMemory;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
@@ -14,8 +15,6 @@ import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Verifications;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -26,8 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// One drill. It restores VMs until the memory or the pool is full, boots those as a [DrillBatch],
@@ -60,18 +57,8 @@ final class DrillRun {
     this.events = events;
     this.memory =
         drill.memoryBytes() == null
-            ? (long) (availableMemory() * SHARE_OF_AVAILABLE_MEMORY)
+            ? (long) (HostMemory.available() * SHARE_OF_AVAILABLE_MEMORY)
             : drill.memoryBytes();
-  }
-
-  private static long availableMemory() throws IOException {
-    Matcher line =
-        Pattern.compile("MemAvailable: +(\\d+) kB")
-            .matcher(Files.readString(Path.of("/proc/meminfo")));
-    if (!line.find()) {
-      throw new IOException("/proc/meminfo does not report the available memory");
-    }
-    return Long.parseLong(line.group(1)) << 10;
   }
 
   Drill.Report run() throws IOException {

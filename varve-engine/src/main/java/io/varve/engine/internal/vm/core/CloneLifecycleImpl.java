@@ -5,6 +5,7 @@ import io.varve.engine.CloneLifecycle;
 import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.lifecycle.CloneRow;
 import io.varve.engine.internal.store.pool.EngineCall;
@@ -22,6 +23,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.SortedMap;
 import java.util.UUID;
 import java.util.function.Function;
@@ -67,6 +69,19 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
   @Override
   public void start(String vm) {
     new HypervisorsImpl(vms.context(), vms.connector(), vms.disks()).start(vm);
+  }
+
+  @Override
+  public SequencedMap<String, VarveException> resume(List<String> clones) {
+    return new CloneResume(vms).run(clones);
+  }
+
+  @Override
+  public void requireResumable(String vm, String address, int count, @Nullable String network) {
+    Problems.guard(() -> {
+      ResumeChecks.requireForGuest(vm, address, count, network);
+      return true;
+    });
   }
 
   @Override

@@ -102,7 +102,7 @@ record CloneOriginals(
       throw Placeholder.refusal(vm, "cloned");
     }
     List<ResolvedDisk> inPools = layout.all();
-    SnapshotDefinition definition = definition(layout, setup.restricted());
+    SnapshotDefinition definition = definition(layout, setup);
 
     // The original's seed may have passwords, and cloud-init might prefer it to the clone's.
     Set<String> replaced = setup.seeds() != null ? findSeeds(vm, layout, definition) : Set.of();
@@ -130,10 +130,10 @@ record CloneOriginals(
   }
 
   /// It names the original's layers, which the driver replaces with those of each clone.
-  private @Nullable SnapshotDefinition definition(Layout layout, boolean restricted)
-      throws IOException {
+  private @Nullable SnapshotDefinition definition(Layout layout, Setup setup) throws IOException {
     SavedVmState state = layout.state;
-    String text = state == null ? null : state.bootDefinition();
+    String text =
+        state == null ? null : setup.resume() ? state.definition() : state.bootDefinition();
     if (state == null || text == null || layout.drives == null) {
       return null;
     }
@@ -148,7 +148,9 @@ record CloneOriginals(
       });
     }
     return new SnapshotDefinition(
-        text, layers, DefinitionRevert.trust(context, state, layout.all(), false, restricted));
+        text,
+        layers,
+        DefinitionRevert.trust(context, state, layout.all(), false, setup.restricted()));
   }
 
   private Layout current(String name) throws IOException {

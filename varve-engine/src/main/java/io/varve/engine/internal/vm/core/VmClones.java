@@ -84,7 +84,7 @@ public record VmClones(
       for (int attempt = 1; attempt <= ATTEMPTS; attempt++) {
         // The last attempt takes its own snapshot, which no other command deletes.
         List<VmCloneOutcome> made =
-            snapshot == null && !full && !setup.instant() && attempt < ATTEMPTS
+            snapshot == null && !full && !setup.instant() && !setup.resume() && attempt < ATTEMPTS
                 ? makeReusing(vm, names, setup)
                 : make(vm, snapshot, names, full, setup);
         if (!made.isEmpty()) {
@@ -158,6 +158,10 @@ public record VmClones(
     disks.settle(vm);
     CloneOriginal original = originals().find(vm, snapshot, setup);
     requireFree(names);
+    if (setup.resume()) {
+      names.forEach(name -> Names.checkHostName(name, names.size() == 1));
+      requireResumable(original, snapshot, names.size(), setup);
+    }
     CloneStorage storage = CloneStorage.of(context, full, setup);
     for (ResolvedDisk disk : original.disks()) {
       if (setup.preparation() != null) {
@@ -239,6 +243,18 @@ public record VmClones(
     return made;
   }
 
+  private void requireResumable(
+      CloneOriginal original, @Nullable String snapshot, int count, Setup setup)
+      throws IOException {
+    RegisteredVm vm = original.entry();
+    if (snapshot == null) {
+      ResumeChecks.requireForGuest(vm.name(), vm.guestAddress(), count, setup.network());
+    } else {
+      SavedVmState state = states.firstState(original.inPools(), snapshot).orElse(null);
+      ResumeChecks.requireForSnapshot(context, original, snapshot, state, count, setup.network());
+    }
+  }
+
   private List<UUID> newIds(int count) {
     return Stream.generate(context::newId).limit(count).toList();
   }
@@ -284,13 +300,14 @@ public record VmClones(
       snapshotter.take(
           batch.vm(),
           batch.snapshot(),
-          VmSnapshotSpec.AUTO,
+          setup.resume() ? new VmSnapshotSpec(false, true) : VmSnapshotSpec.AUTO,
           Set.of(),
           batch.independent()
               ? PendingRemark.NONE
               : PendingRemark.takenBy(RemarkRow.Origin.VM_CLONE));
       // Only a pull finds the disks that were attached, removed or renamed since the last one.
-      if (expected.entry().isMirrored()) {
+      // Only the snapshot has the definition that its memory needs.
+      if (expected.entry().isMirrored() || setup.resume()) {
         original = originals().find(batch.vm(), batch.snapshot(), setup);
         if (!original.disks().stream().map(CloneVm.Source::of).toList().equals(batch.sources())) {
           operation.deleteSnapshot(batch, true);

@@ -91,6 +91,9 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
         version == null ? null : vms.clones().states().byMember().get(version.id());
     vms.rollbacks().checks().requireForReset(machine, plan.disks(), layers(), undo.keepAs());
     vms.rollbacks().storage().checkVariables(vm, plan.disks(), state);
+    if (spec.resume()) {
+      new CloneResume(vms).requireAfter(plan, machine);
+    }
     Preparation preparation =
         plan.preparation() == null ? null : preparations.apply(plan.preparation());
     VmResetOutcome outcome =
@@ -119,8 +122,10 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
         stage = "is off, and lacks its own identity until you repeat the reset";
         prepare(preparation, formerStarts);
       }
-      stage = "is reset, and off";
-      if (machine.runs()) {
+      stage = spec.resume() ? "is reset" : "is reset, and off";
+      if (spec.resume()) {
+        new CloneResume(vms).run(vm);
+      } else if (machine.runs()) {
         vms.lifecycle().start(vm);
       }
       return outcome;

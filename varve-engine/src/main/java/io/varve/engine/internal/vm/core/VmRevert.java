@@ -237,6 +237,21 @@ public final class VmRevert {
 
   /// Resumes a VM from the memory of the snapshot that backs its unchanged disks.
   void resume(String vm) throws IOException {
+    resume(vm, this::currentState, memory -> load(vm, memory));
+    setClock(vm);
+  }
+
+  /// Finds the state that a VM's disks equal, or refuses.
+  interface StateFinder {
+    SavedVmState find(Machine machine, List<ResolvedDisk> disks) throws IOException;
+  }
+
+  interface Loader {
+    void load(SavedMemory memory) throws IOException;
+  }
+
+  /// Loads the memory while nothing can change the disks, and returns it.
+  SavedMemory resume(String vm, StateFinder finder, Loader loader) throws IOException {
     connector.catalog().requireListed(vm).requireOwned("resume it from a snapshot");
     Machine machine = machines.of(vm);
     if (machine.found().stream()
@@ -259,21 +274,21 @@ public final class VmRevert {
     }
     // The server needs the locks to open the disks for a new QEMU.
     boolean unlocked = startsServed(vm);
-    SavedVmState saved =
+    SavedMemory saved =
         operations.onDisks(
             machine.addresses(),
             found -> {
               machines.requireUnchanged(machine);
-              SavedVmState state = currentState(machine, found);
+              SavedMemory memory = memory(vm, finder.find(machine, found));
               if (!unlocked) {
-                load(vm, memory(vm, state));
+                loader.load(memory);
               }
-              return state;
+              return memory;
             });
     if (unlocked) {
-      load(vm, memory(vm, saved));
+      loader.load(saved);
     }
-    setClock(vm);
+    return saved;
   }
 
   /// A resumed guest continues at the time of its snapshot. Warns if its agent cannot correct that.
@@ -387,7 +402,7 @@ public final class VmRevert {
             .collect(Collectors.toSet()));
   }
 
-  private void load(String vm, SavedMemory memory) throws IOException {
+  void load(String vm, SavedMemory memory) throws IOException {
     try (VmSession session = connector.hypervisor(vm)) {
       session.vm().loadMemory(memory);
     } catch (VmGoneException e) {

@@ -254,7 +254,12 @@ public record VmsImpl(
   @Override
   public VmView resume(String name) {
     return Problems.guard(() -> {
-      vmRevert.resume(name);
+      CloneResume clone = new CloneResume(this);
+      if (clone.applies(name)) {
+        clone.run(name);
+      } else {
+        vmRevert.resume(name);
+      }
       return view(connector.catalog().require(name));
     });
   }
