@@ -264,6 +264,13 @@ public final class LibvirtDaemon implements Closeable {
         List.of(disks));
   }
 
+  /// An initramfs with which the guest of [#defineGuest] has a host key and asks for a lease.
+  public Path networkInitrd() throws IOException {
+    return Files.copy(
+        ToolCache.require("test-guest/initrd-network", "dev/test-guest"),
+        folder.resolve("initrd-network"));
+  }
+
   private void define(String name, String boot, List<Path> disks) throws IOException {
     StringBuilder devices = new StringBuilder();
     for (Path disk : disks) {

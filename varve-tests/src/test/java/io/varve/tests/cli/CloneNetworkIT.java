@@ -27,6 +27,11 @@ class CloneNetworkIT {
   @BeforeAll
   static void startDaemon() throws IOException {
     daemon = LibvirtDaemon.startAsRoot();
+    createNetworks(daemon);
+  }
+
+  /// Starts `lan` and `lab`, which have DHCP.
+  static void createNetworks(LibvirtDaemon daemon) throws IOException {
     Files.createSymbolicLink(
         daemon.images().resolveSibling("bin/dnsmasq"), Tools.require("dnsmasq"));
     Files.setPosixFilePermissions(

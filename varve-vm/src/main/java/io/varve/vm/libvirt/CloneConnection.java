@@ -31,11 +31,11 @@ record CloneConnection(Domain domain, Definition original) {
     StoredDefinition stored = new StoredDefinition(domain);
     List<Element> cards = DomainInterfaces.of(stored.read());
     try {
-      new GuestClock(domain).setTo(clock);
-      runScript(hostName, cards);
+      new GuestClock(domain).awaitAgent();
+      runScript(hostName, clock, cards);
       unplugPlaceholders();
     } catch (IOException e) {
-      String reason = AllowList.printable(String.valueOf(e.getMessage()));
+      String reason = String.format("%.400s", e.getMessage()).replaceAll("\\p{C}", "?");
       if (cards.isEmpty()) {
         return Optional.of(reason);
       }
@@ -61,9 +61,12 @@ record CloneConnection(Domain domain, Definition original) {
     return Optional.empty();
   }
 
-  private void runScript(String hostName, List<Element> cards) throws IOException {
+  private void runScript(String hostName, InstantSource clock, List<Element> cards)
+      throws IOException {
+    // The agent's own command for the time needs hwclock, which current distributions omit.
+    String time = "@" + clock.instant().plusMillis(500).getEpochSecond();
     List<String> arguments =
-        new ArrayList<>(List.of(hostName, domain.calls().uuid().replace("-", "")));
+        new ArrayList<>(List.of(time, hostName, domain.calls().uuid().replace("-", "")));
     List<Element> former = DomainInterfaces.of(original);
     for (int i = 0; i < cards.size(); i++) {
       String mac = DomainInterfaces.mac(cards.get(i));

@@ -26,7 +26,7 @@ record GuestClock(Domain domain) implements ClockSetting.Agent {
     ClockSetting.run(this, host);
   }
 
-  private void awaitAgent() throws VmException, LibvirtException {
+  void awaitAgent() throws VmException, LibvirtException {
     long start = System.nanoTime();
     while (true) {
       String state =

@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs as root in a clone that has resumed from its original's memory, while its links are down.
 # Afterwards the host replaces the network cards.
-#   new-identity.sh HOST-NAME MACHINE-ID [OLD-MAC/NEW-MAC]...    with random bytes as its input
+#   new-identity.sh @SECONDS HOST-NAME MACHINE-ID [OLD-MAC/NEW-MAC]...    with random bytes as its input
 # The last line of its errors becomes the reason of a failure.
 set -eu
 PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin:/usr/libexec
-name=$1 machine_id=$2
-shift 2
+date -s "$1" >/dev/null
+name=$2 machine_id=$3
+shift 3
 hook=/etc/varve/after-resume
 
 fail() { echo "$*" >&2; exit 1; }
