@@ -168,6 +168,29 @@ test("resets a clone to another version, changes its expiry and deletes it", asy
   expect(await libvirt.virsh("list", "--all")).not.toContain("gold-clone");
 });
 
+test("resumes a clone, and resets it to that moment", async ({ page }) => {
+  await libvirt.virsh("start", "gold");
+  await site.varve("vm", "snapshot", "gold@warm", "--memory");
+  await libvirt.virsh("destroy", "gold");
+  const reason = () => libvirt.virsh("domstate", "gold-clone", "--reason");
+  await page.goto(`${origin}/vms/gold`);
+  await snapshot(page, "warm").check();
+  await button(page, "Clone").click();
+  await page.getByLabel("Resume from the snapshot's memory").check();
+  await expect(page.getByLabel("New identity with cloud-init")).toBeHidden();
+  await submit(page);
+  expect(await reason()).toContain("running (unpaused)");
+
+  await libvirt.virsh("destroy", "gold-clone");
+  await page.goto(`${origin}/vms/gold-clone`);
+  await choose(page, "Reset clone", "More actions for gold-clone");
+  await page.getByLabel("Resume from the snapshot's memory").check();
+  await plan(page, "gold@warm");
+  await submit(page);
+  expect(await reason()).toContain("running (unpaused)");
+  await site.varve("vm", "delete", "gold-clone", "--force", "--yes");
+});
+
 test("clones a VM with cloud-init", async ({ page }) => {
   await libvirt.define("debian");
   await site.varve("vm", "adopt", `${libvirt.uri}#debian`, "--pool", "main");

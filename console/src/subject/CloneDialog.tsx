@@ -16,7 +16,7 @@ import { useChoice } from "../ui/choice";
 import { useFlag, useText } from "../ui/state";
 import { Note } from "../ui/states";
 import { useCloneIdentity } from "./cloneIdentity";
-import { forbidden, type Subject, subjectName, usePool } from "./subject";
+import { forbidden, type Subject, subjectName, usePool, vmSnapshot } from "./subject";
 
 const SNAPSHOT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}";
 
@@ -58,11 +58,15 @@ export function CloneDialog({
   });
   const targetPool = (vm && (full ? chosenPool : picked && backup?.name)) || undefined;
   const [continueSeries, continueInput] = useFlag();
-  const identity = useCloneIdentity();
+  const resumable =
+    kind === "fast" &&
+    vm?.address.startsWith("libvirt:") &&
+    vmSnapshot(subject, snapshot)?.memoryBytes;
+  const identity = useCloneIdentity(Boolean(resumable));
   const [expires, expiresInput] = useText("");
   const [network, networkInput] = useText("");
   const [waits, waitsInput] = useFlag();
-  const waitFor = waits && identity.body.start ? "5min" : undefined;
+  const waitFor = waits && identity.starts ? "5min" : undefined;
   const life = { expires: expires || undefined, network: network || undefined, waitFor };
   const countable = Boolean(vm) || !full;
   const many = countable && Number(number) > 1 ? Number(number) : undefined;
@@ -208,7 +212,7 @@ export function CloneDialog({
             {...networkInput}
           />
           {identity.inputs}
-          {identity.body.start && (
+          {identity.starts && (
             <Checkbox label="Wait for its address" name="waitFor" {...waitsInput} />
           )}
         </>

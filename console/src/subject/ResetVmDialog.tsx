@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { TextInput } from "@mantine/core";
+import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
@@ -9,7 +9,7 @@ import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import type { Notice } from "../ui/notices";
 import { usePlan } from "../ui/plan";
-import { useText } from "../ui/state";
+import { useFlag, useText } from "../ui/state";
 import { Note } from "../ui/states";
 
 function showPlan({ version, disks, keptDisks, restarts, undoObstacle }: Schemas["VmReset"]) {
@@ -51,14 +51,20 @@ export function ResetVmDialog({ vm, origin }: { vm: string; origin: Schemas["Clo
   const [devices, devicesInput] = useText("");
   const exclude = devices.split(/[ ,]+/).filter(Boolean);
   const to = chosen || undefined;
+  const resumable = versions.some(
+    ({ name, memoryBytes }) =>
+      memoryBytes > 0 && (to ? to === `${template}@${name}` : name === origin.snapshot),
+  );
+  const [wantsResume, resumeInput] = useFlag();
+  const resume = resumable && wantsResume;
   const reset = (dryRun: boolean) =>
     result(
       (dryRun ? api : longApi).POST("/vms/{vm}/reset", {
         params: { path: { vm } },
-        body: { to, exclude, dryRun },
+        body: { to, exclude, resume, dryRun },
       }),
     );
-  const plan = usePlan({ to, exclude }, () => reset(true), showPlan);
+  const plan = usePlan({ to, exclude, resume }, () => reset(true), showPlan);
   async function run() {
     const { version, undoSnapshot, warnings } = await reset(false);
     return {
@@ -76,12 +82,16 @@ export function ResetVmDialog({ vm, origin }: { vm: string; origin: Schemas["Clo
         vm,
         option("--to", to),
         option("--exclude", exclude.join(",") || undefined),
+        resume && "--resume",
       )}
       plan={plan}
       run={run}
     >
       <div>It keeps its name, addresses, seed, protection and snapshots.</div>
       {versionField}
+      {resumable && (
+        <Checkbox label="Resume from the snapshot's memory" name="resume" {...resumeInput} />
+      )}
       <TextInput
         label="Disks to keep"
         description="Devices, such as vdb. Later resets keep them too, until you enter “none”."

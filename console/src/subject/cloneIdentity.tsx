@@ -13,7 +13,8 @@ function useDocument() {
 }
 
 /** The options that give VM clones their own identity: as inputs, request fields and arguments. */
-export function useCloneIdentity() {
+export function useCloneIdentity(resumable: boolean) {
+  const [resume, resumeInput] = useFlag();
   const [cloudInit, cloudInitInput] = useFlag();
   const [sysprep, sysprepInput] = useFlag();
   const [start, startInput] = useFlag();
@@ -92,5 +93,16 @@ export function useCloneIdentity() {
       <Checkbox label="Start after cloning" name="start" {...startInput} />
     </>
   );
-  return { body, words, inputs };
+  const resumeField = resumable && (
+    <Checkbox
+      label="Resume from the snapshot's memory"
+      description="A Linux guest gets its own identity through its agent. The secrets in its processes stay shared."
+      name="resume"
+      {...resumeInput}
+    />
+  );
+  if (resumable && resume) {
+    return { body: { resume }, words: ["--resume"], inputs: <>{resumeField}</>, starts: true };
+  }
+  return { body, words, inputs: <>{resumeField}{inputs}</>, starts: start };
 }

@@ -29,7 +29,8 @@ final class DemoVm implements Closeable {
   }
 
   /// @param folder for its sockets and logs
-  static DemoVm start(Tool qemu, Path folder, List<Path> disks) throws IOException {
+  static DemoVm start(Tool qemu, Path folder, List<Path> disks, String... options)
+      throws IOException {
     Path serial = folder.resolve("serial");
     Path log = folder.resolve("qemu.log");
     // It must not contain an earlier run's numbers.
@@ -49,6 +50,7 @@ final class DemoVm implements Closeable {
                 "file:" + escaped(serial),
                 "-qmp",
                 "unix:" + escaped(monitor(folder)) + ",server=on,wait=off"));
+    command.addAll(List.of(options));
     for (Path disk : disks) {
       command.addAll(List.of("-drive", "if=virtio,format=qcow2,file=" + escaped(disk)));
     }
@@ -74,7 +76,30 @@ final class DemoVm implements Closeable {
   /// The numbers that the guest has printed, without an incomplete last line.
   private IntStream numbers() throws IOException {
     String text = Files.exists(serial) ? Files.readString(serial) : "";
-    return text.substring(0, text.lastIndexOf('\n') + 1).lines().mapToInt(Integer::parseInt);
+    return text.substring(0, text.lastIndexOf('\n') + 1)
+        .lines()
+        // A guest that has resumed may have printed the digits of its first line earlier.
+        .filter(line -> !line.isEmpty())
+        .mapToInt(Integer::parseInt);
+  }
+
+  /// Waits until QEMU has created its monitor's socket.
+  void awaitMonitor() throws IOException {
+    await("QEMU has not started", () -> Files.exists(monitor(log.resolveSibling(""))));
+  }
+
+  private interface Condition {
+    boolean holds() throws IOException;
+  }
+
+  private void await(String failure, Condition condition) throws IOException {
+    long end = System.nanoTime() + LONGEST.toNanos();
+    while (!condition.holds()) {
+      if (!process.isAlive() || System.nanoTime() > end) {
+        throw new IOException(failure + ": " + Files.readString(log).strip());
+      }
+      pause();
+    }
   }
 
   /// How many numbers the guest has printed.
@@ -85,13 +110,7 @@ final class DemoVm implements Closeable {
   /// Waits until the guest has printed `count` more numbers, and returns the last one.
   int awaitMore(int count) throws IOException {
     long enough = told() + count;
-    long end = System.nanoTime() + LONGEST.toNanos();
-    while (told() < enough) {
-      if (!process.isAlive() || System.nanoTime() > end) {
-        throw new IOException("the guest has stopped counting: " + Files.readString(log).strip());
-      }
-      pause();
-    }
+    await("the guest has stopped counting", () -> told() >= enough);
     return numbers().reduce(0, (_, last) -> last);
   }
 

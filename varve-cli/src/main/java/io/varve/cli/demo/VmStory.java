@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/// Snapshots a running VM while it writes, and reverts it.
+/// Snapshots a running VM while it writes, reverts it, and resumes a clone of it.
 final class VmStory {
   private static final String DISK = "main/kiosk";
   private static final int SOME = 10;
@@ -41,6 +41,7 @@ final class VmStory {
         "qemu-system-x86_64 -drive file=$(varve disk path kiosk) -qmp unix:$DIR/qmp ... &", "");
     try (DemoVm vm = DemoVm.start(qemu.get(), scene.folder, List.of(disk))) {
       count(vm);
+      resumeClone(qemu.get());
     }
     scene.quietly("vm", "remove", "kiosk");
   }
@@ -66,6 +67,30 @@ final class VmStory {
     vm.awaitMore(SOME);
     int first = vm.firstBack(told);
     scene.verdicts.add(first == kept + 1, "the guest restarted and continued with number " + first);
+  }
+
+  private void resumeClone(Tool program) throws IOException {
+    scene.narrator.scene("Start a clone from the running VM's memory");
+    scene.varve("vm", "snapshot", "kiosk@warm", "--memory");
+    int kept = number(DISK + "@warm");
+    scene.quietly("vm", "clone", "kiosk@warm", "twin");
+    scene.narrator.command("varve vm clone kiosk@warm twin", "");
+    scene.narrator.say(
+        "with libvirt, --resume does the following, and renews the guest's identity");
+    scene.narrator.command(
+        "qemu-system-x86_64 -drive file=$(varve disk path twin) -incoming defer ... &", "");
+    Path folder = Files.createDirectory(scene.folder.resolve("twin"));
+    Path disk = Path.of(scene.printed("disk", "path", "main/twin").getFirst());
+    try (DemoVm twin = DemoVm.start(program, folder, List.of(disk), "-incoming", "defer")) {
+      twin.awaitMonitor();
+      scene.quietly("vm", "add", "twin", "--qmp", DemoVm.monitor(folder).toString());
+      scene.varve("vm", "resume", "twin");
+      int reached = twin.awaitMore(SOME);
+      scene.verdicts.add(
+          reached > kept,
+          "the clone has counted from number %d to %d, without a boot".formatted(kept, reached));
+    }
+    scene.quietly("vm", "remove", "twin");
   }
 
   /// Reads the counter from a disk or snapshot.

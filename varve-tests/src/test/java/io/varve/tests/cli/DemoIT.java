@@ -23,6 +23,7 @@ class DemoIT {
         .contains(" 0 failed")
         .contains("you are here")
         .contains("the guest restarted")
+        .contains("without a boot")
         .contains("first change after snapshot")
         .doesNotContain("✗");
     assertThat(result.out().lines().filter(line -> !line.contains(folder.toString())))

@@ -31,7 +31,7 @@ record CloneConnection(Domain domain, Definition original) {
     StoredDefinition stored = new StoredDefinition(domain);
     List<Element> cards = DomainInterfaces.of(stored.read());
     try {
-      new GuestClock(domain).awaitAgent();
+      new GuestClock(domain).awaitAgent(Duration.ofSeconds(AGENT_SECONDS));
       runScript(hostName, clock, cards);
       unplugPlaceholders();
     } catch (IOException e) {

@@ -22,11 +22,12 @@ record GuestClock(Domain domain) implements ClockSetting.Agent {
   private static final Duration CONNECTING = Duration.ofSeconds(2);
 
   void setTo(InstantSource host) throws VmException, LibvirtException {
-    awaitAgent();
+    awaitAgent(LONGEST);
     ClockSetting.run(this, host);
   }
 
-  void awaitAgent() throws VmException, LibvirtException {
+  /// @param longest applies if the agent has its port open
+  void awaitAgent(Duration longest) throws VmException, LibvirtException {
     long start = System.nanoTime();
     while (true) {
       String state =
@@ -35,7 +36,7 @@ record GuestClock(Domain domain) implements ClockSetting.Agent {
         domain.calls().time();
         return;
       } catch (LibvirtException e) {
-        Duration patience = state.equals("connected") ? LONGEST : CONNECTING;
+        Duration patience = state.equals("connected") ? longest : CONNECTING;
         if (e.code() != LibvirtException.AGENT_UNRESPONSIVE
             || System.nanoTime() - start > patience.toNanos()) {
           throw failure(e);

@@ -111,7 +111,8 @@ for device in /sys/class/net/*/device; do
   card=${device%/device}
   card=${card##*/}
   if grep -qs "^$card=" /run/network/ifstate /var/run/ifstate; then
-    ifdown "$card"
+    # The card is about to be removed, so a step that fails leaves nothing behind.
+    ifdown -f "$card" || true
     cards="$cards $card"
   fi
 done
