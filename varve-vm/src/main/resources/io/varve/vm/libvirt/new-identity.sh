@@ -133,12 +133,9 @@ if [ $# -gt 0 ]; then
 fi
 
 if [ -d /run/systemd/system ]; then
-  # These have read the machine ID. Only the active ones can be named, because a missing unit fails.
-  units=$(systemctl list-units --plain --no-legend --state=active systemd-journald.service \
-    systemd-networkd.service NetworkManager.service dhcpcd.service wickedd.service | cut -d ' ' -f 1)
-  systemctl daemon-reexec
-  [ -z "$units" ] || systemctl restart $units
-  ! has udevadm || udevadm control --reload
+  # These have read the machine ID. A pattern, unlike a name, may match no unit.
+  systemctl try-restart 'systemd-networkd.service*' 'NetworkManager.service*' 'dhcpcd.service*' 'wickedd.service*'
+  systemctl try-restart --no-block systemd-journald.service
 fi
 sync
 [ $# = 0 ] || ifup_when_replaced
