@@ -123,6 +123,12 @@ final class VmCloning {
       if (copy == null || context.internals().mirrors().placement(request.vm()).isInPlace()) {
         throw e;
       }
+      if (request.resume()) {
+        throw ApiException.usage(
+            "@%s is only at a destination, and a clone resumes from a local snapshot"
+                .formatted(snapshot),
+            "take a snapshot with `memory`, or omit `resume`");
+      }
       String fetched =
           StateFetch.fetch(
               context, context.internals().rollbacks().inspect(request.vm()), copy, false);

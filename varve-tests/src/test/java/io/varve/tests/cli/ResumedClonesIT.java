@@ -179,7 +179,10 @@ class ResumedClonesIT {
     run("gold", "rm " + HOOK);
 
     assertThat(output)
-        .contains("'c-002' runs disconnected", HOOK + " has failed")
+        .contains(
+            "'c-002' runs disconnected",
+            HOOK + " has failed with status 1: no c-002",
+            "vm reset c-002 --resume --to")
         .doesNotContain("'c-001'");
     assertThat(run("c-001", "cat /carrier")).isEqualTo("0");
     assertThat(run("c-001", "cat /random")).isNotEqualTo(run("c-002", "cat /random"));

@@ -30,8 +30,10 @@ record CloneConnection(Domain domain, Definition original) {
   Optional<String> run(String hostName, InstantSource clock) throws IOException {
     StoredDefinition stored = new StoredDefinition(domain);
     List<Element> cards = DomainInterfaces.of(stored.read());
+    boolean answered = false;
     try {
       new GuestClock(domain).awaitAgent(Duration.ofSeconds(AGENT_SECONDS));
+      answered = true;
       runScript(hostName, clock, cards);
       unplugPlaceholders();
     } catch (IOException e) {
@@ -42,8 +44,12 @@ record CloneConnection(Domain domain, Definition original) {
       throw new VmException(
           "'%s' runs disconnected, because it could not get its own identity: %s"
               .formatted(domain.name(), reason),
-          "The guest needs Linux, and a qemu-guest-agent that may run commands. Correct the"
-              + " original and take a new snapshot, or clone with --network none.",
+          (answered && !(e instanceof LibvirtException)
+                  ? "Correct that in the original"
+                  : "The original needs Linux, and a qemu-guest-agent that may run commands."
+                        + " Correct that")
+              + ", take a new snapshot with --memory, and run: varve vm reset %s --resume --to ORIGINAL@SNAPSHOT. Or delete the clone, and create it with --network none."
+                  .formatted(domain.name()),
           e);
     }
 

@@ -83,7 +83,7 @@ public final class CloneRestore {
     return start.compare(
         header.encode(2 * xml.length()),
         xml,
-        "Give the clone the snapshot's hardware, or make a new one. Or: " + DomainMemoryClone.BOOT);
+        "Undo that change with virsh edit, create a new clone, or omit --resume.");
   }
 
   void run() throws VmException, LibvirtException {

@@ -17,8 +17,6 @@ import org.w3c.dom.Element;
 /// Implements [MemoryClone] with [CloneRestore] and [CloneConnection].
 record DomainMemoryClone(DomainFactory factory) implements MemoryClone {
 
-  static final String BOOT = "Omit --resume, and the clone boots.";
-
   /// Their state is outside the guest's memory and disks.
   private static final Set<String> STATEFUL = Set.of("tpm", "hostdev", "filesystem");
 
@@ -66,7 +64,7 @@ record DomainMemoryClone(DomainFactory factory) implements MemoryClone {
     return new VmException(
         AllowList.printable(
             "'%s' has %s, which a clone cannot resume".formatted(live.name(), what)),
-        BOOT);
+        "Omit --resume, and the clone boots.");
   }
 
   /// The header of an image that an [ImagePipe] can deliver.
@@ -76,7 +74,7 @@ record DomainMemoryClone(DomainFactory factory) implements MemoryClone {
       header = SavedImage.Header.read(image);
     } catch (IOException e) {
       throw new VmException(
-          "cannot read %s: %s".formatted(image, e), "Run Varve as root. Or: " + BOOT, e);
+          "cannot read %s: %s".formatted(image, e), "Run Varve as root, or omit --resume.", e);
     }
     if (header.isSparse()) {
       throw new VmException(

@@ -15,7 +15,8 @@ import java.util.stream.Stream;
 /// Runs a shell script in a guest, through its agent.
 public record GuestShell(Transport agent) {
 
-  private static final Duration POLL = Duration.ofMillis(100);
+  /// The agent logs each query, so the pause grows with the time that the script has taken.
+  private static final Duration SHORTEST_PAUSE = Duration.ofMillis(100);
 
   /// Sends one command as JSON, and returns the reply.
   public interface Transport {
@@ -47,7 +48,7 @@ public record GuestShell(Transport agent) {
         throw new VmException(
             "a script in the guest has not ended after %d s".formatted(limit.toSeconds()), "");
       }
-      LockSupport.parkNanos(POLL.toNanos());
+      LockSupport.parkNanos(Math.max(SHORTEST_PAUSE.toNanos(), (System.nanoTime() - start) / 10));
       status = ask("guest-exec-status", Map.of("pid", pid));
     } while (!status.flag("exited"));
 

@@ -121,7 +121,12 @@ find_settings
 replace_macs "$@"
 forget_leases
 
-[ ! -e $hook ] || $hook "$name" >&2 || fail "$hook has failed with status $?"
+if [ -e $hook ]; then
+  [ -x $hook ] || fail "$hook is not executable"
+  # Not a pipe, which a service that the hook starts would keep open.
+  log=/run/varve-after-resume.log
+  $hook "$name" >$log 2>&1 || fail "$hook has failed with status $?: $(tail -n 1 $log)"
+fi
 
 if [ $# -gt 0 ]; then
   if [ -n "$static" ] && kept=$(static_addresses | grep -m 1 -Fx "$static"); then

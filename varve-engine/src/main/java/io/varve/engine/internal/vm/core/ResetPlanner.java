@@ -92,7 +92,8 @@ final class ResetPlanner {
         throw refusal(
             "VM '%s' is no longer based on the snapshot that it was cloned from, which was deleted, or has been copied into it"
                 .formatted(machine.name()),
-            chooseVersion());
+            "A clone that you have flattened can only be reverted to its own snapshots. "
+                + chooseVersion());
       }
     }
     if (targets.isEmpty()) {

@@ -96,7 +96,7 @@ final class ResumeChecks {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
         "no memory was saved with @" + snapshot,
-        "Use a snapshot that was taken with --memory. Or: " + BOOT);
+        "Use a snapshot that was taken with --memory, or omit --resume.");
   }
 
   static RefusedException needsLibvirt(String vm) {

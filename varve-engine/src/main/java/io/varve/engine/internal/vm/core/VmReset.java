@@ -122,7 +122,7 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
         stage = "is off, and lacks its own identity until you repeat the reset";
         prepare(preparation, formerStarts);
       }
-      stage = spec.resume() ? "is reset" : "is reset, and off";
+      stage = spec.resume() ? "was reset, but is not ready" : "is reset, and off";
       if (spec.resume()) {
         new CloneResume(vms).run(vm);
       } else if (machine.runs()) {
