@@ -23,9 +23,14 @@ public interface MemoryClone {
   /// @return a warning for each check that this host cannot run
   List<String> check(SavedMemory memory) throws VmException;
 
+  /// Sets all links down in the stored definition.
+  void disconnect() throws VmException;
+
   /// Starts the guest without a connection. It stays without one, also after a restart, until
   /// [#connect] has succeeded.
-  void load(SavedMemory memory) throws VmException;
+  ///
+  /// @param paused the guest waits for [GuestControl#resume]
+  void load(SavedMemory memory, boolean paused) throws VmException;
 
   /// Gives the guest of [#load] its clock and its own identity, and then its own network cards.
   ///

@@ -209,6 +209,11 @@ public interface RunningVm extends DiskWriter, GuestControl {
   ///   configuration has changed. The call has no effect then
   void loadMemory(SavedMemory memory) throws VmException;
 
+  /// Like [#loadMemory], for a VM that is off. The guest waits for [#resume].
+  default void loadMemoryPaused(SavedMemory memory) throws VmException {
+    throw new VmException("Varve cannot start this kind of VM", "");
+  }
+
   /// False only if the guest certainly has no network card.
   default boolean hasNetwork() throws VmException {
     return true;

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param snapshot the definition that the clone gets, and that the device names refer to; null for
 ///   the original's current one
 /// @param network see [io.varve.engine.model.VmCloneSpec#network]
+/// @param disconnected its links are down
 public record VmCopy(
     String name,
     Map<String, Path> disks,
@@ -24,7 +25,8 @@ public record VmCopy(
     List<VmFile> files,
     @Nullable Seed seed,
     @Nullable SnapshotDefinition snapshot,
-    @Nullable String network) {
+    @Nullable String network,
+    boolean disconnected) {
   /// A NoCloud seed to add as a virtio disk.
   ///
   /// @param replaces the devices that have a seed of the original
@@ -36,7 +38,7 @@ public record VmCopy(
       Set<String> left,
       List<VmFile> files,
       @Nullable Seed seed) {
-    this(name, disks, left, files, seed, null, null);
+    this(name, disks, left, files, seed, null, null, false);
   }
 
   public VmCopy(String name, Map<String, Path> disks, Set<String> left, List<VmFile> files) {

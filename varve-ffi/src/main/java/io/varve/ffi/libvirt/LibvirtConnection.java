@@ -200,26 +200,18 @@ public final class LibvirtConnection implements AutoCloseable {
     }
   }
 
-  /// Starts a domain that is off from its saved memory, and lets its guest run. The memory stays.
+  /// Starts a domain that is off from its saved memory. The memory stays.
   ///
   /// @param memory as a snapshot with memory wrote it
   /// @param xml what the domain is started with. A guest notices no other disk files; libvirt
   ///   refuses what it would notice
-  public void restore(Path memory, String xml) throws LibvirtException {
-    restore(memory, xml, RESTORE_RUNNING);
-  }
-
-  /// Like [#restore(Path, String)], and leaves the guest paused.
-  public void restorePaused(Path memory, String xml) throws LibvirtException {
-    restore(memory, xml, RESTORE_PAUSED);
-  }
-
-  private void restore(Path memory, String xml, int flags) throws LibvirtException {
+  public void restore(Path memory, String xml, boolean paused) throws LibvirtException {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment from = arena.allocateFrom(memory.toString());
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(Call.RESTORE, connection, from, text, flags);
+      library.number(
+          Call.RESTORE, connection, from, text, paused ? RESTORE_PAUSED : RESTORE_RUNNING);
     }
   }
 

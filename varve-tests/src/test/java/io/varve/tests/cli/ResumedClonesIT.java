@@ -4,6 +4,9 @@ package io.varve.tests.cli;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.Varve;
+import io.varve.engine.view.Internals;
+import io.varve.engine.view.VmTemplates;
 import io.varve.testkit.Await;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
@@ -173,8 +176,8 @@ class ResumedClonesIT {
   @Test
   void aCloneIsDisconnectedUntilItHasItsIdentity() throws IOException {
     setHook(
-        "cat /sys/class/net/eth0/carrier >/carrier; od -An -N16 -tx1 /dev/urandom >/random; [ $1 !="
-            + " c-002 ]");
+        "ip link set eth0 up; cat /sys/class/net/eth0/carrier >/carrier; od -An -N16 -tx1 /dev/urandom >/random; (sleep"
+            + " 900 &); echo no $1; [ $1 != c-002 ]");
     String output = vms.fails("vm clone gold c --resume --count 2");
     run("gold", "rm " + HOOK);
 
@@ -191,25 +194,46 @@ class ResumedClonesIT {
     assertThat(vms.virsh("domiflist c-002")).doesNotContain("lan");
     assertThat(vms.virsh("dumpxml --inactive c-002")).contains("<link state='down'/>");
 
+    assertThat(vms.fails("vm snapshot c-002@failed --memory")).contains("its own network cards");
+
     vms.ok("vm reset c-002 --resume --yes --to gold@warm");
     assertThat(address("c-002")).isNotEqualTo(address("gold"));
   }
 
   @Test
   void aStaticAddressNeedsAHookOrNoNetwork() throws IOException {
-    String file = "/etc/network/interfaces.d/static";
-    run("gold", "mkdir -p /etc/network/interfaces.d; echo ' address 192.0.2.9/24' >" + file);
+    String file = "/etc/network/lan";
+    run(
+        "gold",
+        "echo 'source lan' >>/etc/network/interfaces; echo ' up ip address add %s dev eth0' >%s"
+            .formatted(address("gold"), file));
     vms.ok("vm snapshot gold@static --memory");
-    setHook("sed -i s/2.9/2.10/ " + file);
+    setHook("rm " + file + "; touch " + file);
     vms.ok("vm snapshot gold@hooked --memory");
-    run("gold", "rm " + HOOK + " " + file);
+    run("gold", "rm " + HOOK + "; echo ' address 192.0.2.9' >" + file);
+    vms.ok("vm snapshot gold@unused --memory");
+    run("gold", "sed -i /^source/d /etc/network/interfaces");
 
     assertThat(vms.fails("vm clone gold@static c1 --resume"))
+        .contains("static address", address("gold"));
+    assertThat(vms.fails("vm clone gold@unused c0 --resume"))
         .contains("static address", "192.0.2.9");
+    vms.ok("vm delete c0,c1 --force --yes");
     vms.ok("vm clone gold@static c2 --resume --network none");
     assertThat(run("c2", "hostname; ls /sys/class/net").lines()).containsExactly("c2", "lo");
     vms.ok("vm clone gold@hooked c3 --resume --network lab");
     assertThat(address("c3")).startsWith("198.51.100.");
+  }
+
+  @Test
+  void aCloneThatWaitsForItsMemoryCannotBootConnected() throws IOException {
+    try (Varve varve = Varve.open(vms.host.config())) {
+      Internals.of(varve)
+          .templates()
+          .clone(
+              "gold", "warm", List.of("c"), false, VmTemplates.Setup.EXACT_COPY.withResume(true));
+    }
+    assertThat(vms.virsh("dumpxml c")).contains("<link state='down'/>");
   }
 
   @Test

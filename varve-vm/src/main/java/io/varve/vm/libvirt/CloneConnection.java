@@ -2,6 +2,8 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmState;
+import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.vm.qmp.GuestShell;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,8 +13,10 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import org.w3c.dom.Element;
 
 /// Gives the guest of a [CloneRestore] its own identity, and then the cards of its definition.
@@ -37,6 +41,12 @@ record CloneConnection(Domain domain, Definition original) {
       runScript(hostName, clock, cards);
       unplugPlaceholders();
     } catch (IOException e) {
+      if (domain.state() == VmState.OFF) {
+        throw new VmException(
+            "'%s' has stopped before it had its own identity".formatted(domain.name()),
+            "Run: varve vm reset %s --resume".formatted(domain.name()),
+            e);
+      }
       String reason = String.format("%.400s", e.getMessage()).replaceAll("\\p{C}", "?");
       if (cards.isEmpty()) {
         return Optional.of(reason);
@@ -47,7 +57,7 @@ record CloneConnection(Domain domain, Definition original) {
           (answered && !(e instanceof LibvirtException)
                   ? "Correct that in the original"
                   : "The original needs Linux, and a qemu-guest-agent that may run commands."
-                        + " Correct that")
+                      + " Correct that")
               + ", take a new snapshot with --memory, and run: varve vm reset %s --resume --to ORIGINAL@SNAPSHOT. Or delete the clone, and create it with --network none."
                   .formatted(domain.name()),
           e);
@@ -55,10 +65,8 @@ record CloneConnection(Domain domain, Definition original) {
 
     Definition definition = stored.read();
     List<Element> own = DomainInterfaces.of(definition);
-    List<Element> former = DomainInterfaces.of(original);
-    for (int i = 0; i < own.size(); i++) {
-      DomainInterfaces.setLink(
-          own.get(i), i >= former.size() || DomainInterfaces.isUp(former.get(i)));
+    for (Element card : own) {
+      DomainInterfaces.setLink(card, former(card).map(DomainInterfaces::isUp).orElse(true));
     }
     stored.write(definition);
     for (Element card : own) {
@@ -67,16 +75,26 @@ record CloneConnection(Domain domain, Definition original) {
     return Optional.empty();
   }
 
+  /// The original's card in the same slot.
+  private Optional<Element> former(Element card) {
+    return DomainInterfaces.of(original).stream()
+        .filter(each -> slot(each).equals(slot(card)))
+        .findFirst();
+  }
+
+  private static Optional<Map<String, String>> slot(Element card) {
+    return Xml.child(card, "address").map(address -> DefinitionDiff.values(address, Set.of()));
+  }
+
   private void runScript(String hostName, InstantSource clock, List<Element> cards)
       throws IOException {
     // The agent's own command for the time needs hwclock, which current distributions omit.
     String time = "@" + clock.instant().plusMillis(500).getEpochSecond();
     List<String> arguments =
         new ArrayList<>(List.of(time, hostName, domain.calls().uuid().replace("-", "")));
-    List<Element> former = DomainInterfaces.of(original);
-    for (int i = 0; i < cards.size(); i++) {
-      String mac = DomainInterfaces.mac(cards.get(i));
-      arguments.add((i < former.size() ? DomainInterfaces.mac(former.get(i)) : mac) + "/" + mac);
+    for (Element card : cards) {
+      arguments.add(
+          DomainInterfaces.mac(former(card).orElse(card)) + "/" + DomainInterfaces.mac(card));
     }
     byte[] seed = new byte[SEED_BYTES];
     new SecureRandom().nextBytes(seed);

@@ -9,9 +9,12 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtState;
 import io.varve.vm.SaveWatchdog;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import org.w3c.dom.Element;
 
@@ -25,6 +28,8 @@ public final class CloneRestore {
   /// The children of an `interface` that the saved state of its device depends on.
   private static final Set<String> HARDWARE =
       Set.of("model", "address", "driver", "mtu", "rom", "boot", "acpi");
+
+  private static final String PLACEHOLDER = "ua-varve-placeholder";
 
   private final Domain domain;
   private final SavedMemory memory;
@@ -44,6 +49,7 @@ public final class CloneRestore {
     DomainInterfaces.of(next).forEach(card -> card.getParentNode().removeChild(card));
     for (Element card : DomainInterfaces.of(saved)) {
       makePlaceholder(card);
+      Xml.add(card, "alias").setAttribute("name", PLACEHOLDER + DomainInterfaces.of(next).size());
       Xml.addCopy(Xml.child(next.root(), "devices").orElseThrow(), card);
     }
     header = original.withXml(saved.xml());
@@ -77,6 +83,23 @@ public final class CloneRestore {
         .setAttribute("address", "52:54:00:" + HexFormat.ofDelimiter(":").formatHex(suffix));
   }
 
+  /// Refuses to save the memory of a guest whose placeholders a revert would put in place of its
+  /// own cards.
+  static void requireOwnCards(Definition live, Definition stored) throws VmException {
+    if (DomainInterfaces.of(live).stream().anyMatch(CloneRestore::isPlaceholder)
+        && !DomainInterfaces.of(stored).stream().allMatch(CloneRestore::isPlaceholder)) {
+      throw new VmException(
+          "'%s' has resumed without getting its own network cards, so its memory cannot be saved"
+              .formatted(live.name()),
+          "Omit --memory, or correct its original.");
+    }
+  }
+
+  private static boolean isPlaceholder(Element card) {
+    return Xml.children(card, "alias").stream()
+        .anyMatch(alias -> alias.getAttribute("name").startsWith(PLACEHOLDER));
+  }
+
   /// See [MemoryStart#check].
   List<String> check() throws VmException {
     String xml = next.xml();
@@ -86,23 +109,25 @@ public final class CloneRestore {
         "Undo that change with virsh edit, create a new clone, or omit --resume.");
   }
 
-  void run() throws VmException, LibvirtException {
-    StoredDefinition stored = new StoredDefinition(domain);
-    Definition definition = stored.read();
+  void run(boolean paused) throws VmException, LibvirtException {
+    start.requireOff();
     // A guest that boots after an interruption may still have its original's identity.
-    DomainInterfaces.of(definition).forEach(card -> DomainInterfaces.setLink(card, false));
-    stored.write(definition);
+    new DomainInterfaces(domain).disconnect();
 
+    Path pipe = MemoryStart.TEMPORARY.resolve("varve-memory-" + UUID.randomUUID());
     try (SaveWatchdog _ =
-        new SaveWatchdog(CloneRestore.class, domain.uri(), domain.calls().uuid())) {
-      restorePaused();
+        new SaveWatchdog(
+            CloneRestore.class, domain.uri(), domain.calls().uuid(), pipe.toString())) {
+      restorePaused(pipe);
       try {
         // QEMU takes the state of each link from the memory, whatever the definition says.
         for (Element card : DomainInterfaces.of(domain.now())) {
           DomainInterfaces.setLink(card, false);
           domain.calls().update(Xml.text(card));
         }
-        domain.calls().resume();
+        if (!paused) {
+          domain.calls().resume();
+        }
       } catch (LibvirtException e) {
         stopIfPaused(domain.calls());
         throw e;
@@ -110,11 +135,11 @@ public final class CloneRestore {
     }
   }
 
-  private void restorePaused() throws VmException, LibvirtException {
+  private void restorePaused(Path pipe) throws VmException, LibvirtException {
     int headers = domain.connection().libraryVersion() >= LibvirtVersion.REOPENS_SAVE_IMAGE ? 2 : 1;
-    try (ImagePipe pipe = new ImagePipe(memory.file(), header, headers)) {
-      start.shareWithDaemon(pipe.path());
-      domain.connection().restorePaused(pipe.path(), next.xml());
+    try (ImagePipe _ = new ImagePipe(pipe, memory.file(), header, headers)) {
+      start.shareWithDaemon(pipe);
+      domain.connection().restore(pipe, next.xml(), true);
     } catch (IOException e) {
       StringBuilder reason = new StringBuilder(String.valueOf(e.getMessage()));
       for (Throwable cause : e.getSuppressed()) {
@@ -135,8 +160,9 @@ public final class CloneRestore {
 
   /// Stops the guest of a client that has died before it could set the links down.
   ///
-  /// @param args the URI and the domain's UUID
-  public static void main(String[] args) throws LibvirtException {
+  /// @param args the URI, the domain's UUID and the FIFO
+  public static void main(String[] args) throws IOException {
+    Files.deleteIfExists(Path.of(args[2]));
     try (LibvirtConnection connection = LibvirtConnection.open(args[0]);
         LibvirtDomain calls = connection.domainByUuid(args[1])) {
       stopIfPaused(calls);

@@ -43,6 +43,9 @@ record DomainClone(
     if (network != null) {
       DomainInterfaces.select(clone, network, connection);
     }
+    if (copy.disconnected()) {
+      DomainInterfaces.of(clone).forEach(card -> DomainInterfaces.setLink(card, false));
+    }
     if (!dryRun) {
       connection.define(clone.xml());
     }

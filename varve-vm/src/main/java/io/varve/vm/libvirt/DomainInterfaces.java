@@ -58,6 +58,16 @@ record DomainInterfaces(Domain domain) {
     }
   }
 
+  /// Sets all links down in the stored definition.
+  void disconnect() throws LibvirtException {
+    StoredDefinition stored = new StoredDefinition(domain);
+    Definition definition = stored.read();
+    if (of(definition).stream().anyMatch(DomainInterfaces::isUp)) {
+      of(definition).forEach(card -> setLink(card, false));
+      stored.write(definition);
+    }
+  }
+
   /// See [VmFactory#disconnectFrom].
   @Nullable String disconnectFrom(List<String> uuids) throws LibvirtException {
     Set<String> taken = new HashSet<>();

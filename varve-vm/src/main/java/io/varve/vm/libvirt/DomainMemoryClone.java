@@ -99,8 +99,13 @@ record DomainMemoryClone(DomainFactory factory) implements MemoryClone {
   }
 
   @Override
-  public void load(SavedMemory memory) throws VmException {
-    factory.onDomain("resume", domain -> new CloneRestore(domain, memory).run());
+  public void disconnect() throws VmException {
+    factory.onDomain("disconnect", domain -> new DomainInterfaces(domain).disconnect());
+  }
+
+  @Override
+  public void load(SavedMemory memory, boolean paused) throws VmException {
+    factory.onDomain("resume", domain -> new CloneRestore(domain, memory).run(paused));
   }
 
   @Override

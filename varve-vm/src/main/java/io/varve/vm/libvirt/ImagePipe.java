@@ -13,7 +13,6 @@ import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
@@ -25,8 +24,8 @@ final class ImagePipe implements Closeable {
   private final CompletableFuture<Void> feeding;
 
   /// @param headers how often libvirt reads the header before it passes the stream to QEMU
-  ImagePipe(Path image, SavedImage.Header header, int headers) throws IOException {
-    path = MemoryStart.TEMPORARY.resolve("varve-memory-" + UUID.randomUUID());
+  ImagePipe(Path path, Path image, SavedImage.Header header, int headers) throws IOException {
+    this.path = path;
     Process mkfifo =
         new ProcessBuilder("mkfifo", "-m", "600", path.toString())
             .redirectErrorStream(true)
@@ -38,10 +37,6 @@ final class ImagePipe implements Closeable {
     // Open for reading too, the pipe keeps its contents while libvirt reopens it.
     pipe = FileChannel.open(path, READ, WRITE);
     feeding = CompletableFuture.runAsync(() -> feed(image, header, headers), Daemon.THREADS);
-  }
-
-  Path path() {
-    return path;
   }
 
   private void feed(Path image, SavedImage.Header header, int headers) {

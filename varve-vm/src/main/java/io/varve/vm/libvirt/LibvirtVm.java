@@ -551,8 +551,17 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public void loadMemory(SavedMemory memory) throws VmException {
+    load(memory, false);
+  }
+
+  @Override
+  public void loadMemoryPaused(SavedMemory memory) throws VmException {
+    load(memory, true);
+  }
+
+  private void load(SavedMemory memory, boolean paused) throws VmException {
     answerAtLength(() -> {
-      new MemoryStart(domain, memory).run();
+      new MemoryStart(domain, memory).run(paused);
       return true;
     });
   }

@@ -26,15 +26,19 @@ record MemoryStart(Domain domain, SavedMemory memory) {
   /// Not `TMPDIR`, which the daemon may be unable to enter.
   static final Path TEMPORARY = Path.of("/tmp");
 
-  void run() throws VmException, LibvirtException {
+  void requireOff() throws VmException, LibvirtException {
     if (domain.state() != VmState.OFF) {
       throw new VmException(
           "'" + domain.name() + "' is running, so its memory cannot be replaced",
           "Shut it down and run 'varve vm revert' first.");
     }
+  }
+
+  void run(boolean paused) throws VmException, LibvirtException {
+    requireOff();
     Definition next = complete(new StoredDefinition(domain).read());
     try {
-      domain.connection().restore(memory.file(), next.xml());
+      domain.connection().restore(memory.file(), next.xml(), paused);
     } catch (LibvirtException e) {
       if (domain.state() != VmState.OFF) {
         throw e;

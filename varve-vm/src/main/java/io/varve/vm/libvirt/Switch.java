@@ -42,6 +42,9 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     }
     StoredDefinition stored = new StoredDefinition(domain);
     Definition settings = domain.calls().persistent() ? stored.read() : null;
+    if (order.memory() != null && settings != null) {
+      CloneRestore.requireOwnCards(running, settings);
+    }
     List<String> troubles = new ArrayList<>();
     int frozen = order.quiesce() ? domain.calls().fileSystems() : 0;
     SwitchOrder.Step whilePaused = order.whilePaused();

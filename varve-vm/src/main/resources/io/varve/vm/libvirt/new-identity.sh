@@ -41,40 +41,56 @@ set_names() {
 }
 
 replace_host_keys() {
-  for key in /etc/ssh/ssh_host_*_key; do
+  for key in $({ ls /etc/ssh/ssh_host_*_key || true
+    cat /etc/ssh/sshd_config /etc/ssh/sshd_config.d/*.conf | sed -n 's/^[[:space:]]*HostKey[[:space:]]//Ip'
+  } 2>/dev/null | sort -u); do
     [ -f "$key" ] || continue
-    type=${key#*ssh_host_}
+    type=$key
+    [ ! -f "$key.pub" ] || read -r type _ <"$key.pub"
     rm -f "$key" "$key.pub" "$key-cert.pub"
-    ssh-keygen -q -N '' -t "${type%_key}" -f "$key"
+    # OpenSSH no longer supports DSA.
+    case $type in
+      *dss* | *_dsa_*) continue ;;
+      *ecdsa*) type=ecdsa ;;
+      *rsa*) type=rsa ;;
+      *) type=ed25519 ;;
+    esac
+    ssh-keygen -q -N '' -t $type -f "$key"
   done
-  [ ! -s /run/sshd.pid ] || xargs kill -HUP </run/sshd.pid
+  if [ -s /run/sshd.pid ] && read -r pid </run/sshd.pid && grep -qs ^sshd "/proc/$pid/comm"; then
+    kill -HUP "$pid"
+  fi
 }
 
-# Sets $settings to the files that configure the network. Their names rarely have spaces, except
-# NetworkManager's, so they are separated by lines.
-find_settings() {
-  settings=
-  for file in /etc/netplan/*.yaml /etc/systemd/network/*.* /run/systemd/network/*.* \
-    /etc/network/interfaces /etc/network/interfaces.d/* /etc/sysconfig/network*/ifcfg-* \
+# search OPTION... PATTERN: runs grep on the files that configure the network.
+search() {
+  for file in /etc/netplan/*.yaml /etc/systemd/network/*.network /etc/systemd/network/*.link \
+    /etc/systemd/network/*.d/*.conf /etc/systemd/networkd.conf /run/systemd/network/*.* \
+    /etc/network/*.cfg /etc/network/interfaces /etc/network/interfaces.d/* /etc/network/if-up.d/* \
+    /etc/sysconfig/network*/ifcfg-* /etc/dhcpcd.conf /etc/dhcp/dhclient.conf /etc/rc.local \
     /etc/NetworkManager/system-connections/* /run/NetworkManager/system-connections/netplan-* \
-    /etc/udev/rules.d/*net*.rules /run/udev/rules.d/*netplan*.rules; do
-    [ ! -f "$file" ] || settings=$settings$file$newline
+    /etc/udev/rules.d/*net*.rules /run/udev/rules.d/*netplan*.rules $included; do
+    [ ! -f "$file" ] || set -- "$@" "$file"
   done
+  grep "$@" /dev/null || [ $? = 1 ]
 }
-newline='
-'
-in_settings() { (IFS=$newline; set -f; grep "$@" /dev/null $settings) || [ $? = 1 ]; }
+included=
+[ ! -f /etc/network/interfaces ] ||
+  included=$(sed -n -e 's#^source  *\([^/]\)#/etc/network/\1#p' -e 's#^source  */#/#p' /etc/network/interfaces)
 
-static_addresses() {
-  find_settings
-  in_settings -HE "^[[:space:]]*(Address *= *|address[0-9]+=|address[[:space:]]+|IPADDR[0-9_]*=['\"]?)[0-9a-fA-F]" |
+# Prints the settings that would give a new card an address or a DHCP identifier of the original.
+# Some managers drop their addresses with the link, so those in use are not enough.
+fixed_settings() {
+  keys='Address *=|address[0-9]+=|address[[:space:]]|IPADDR[0-9_]*=|static ip6?_address=|DUIDRawData='
+  keys="$keys|clientid |client |dhcp-client-id=[0-9a-f]{2}:|send dhcp-client-identifier "
+  search -Hi -E "^[[:space:]]*($keys)[ '\"]*[0-9a-f]|^([^#]*[^#0-9a-f.:])?($in_use)([^0-9a-f.:]|\$)" |
     grep -vE "[= '\"]127\." || true
 }
 
 # cloud-init and installers tie the settings to a MAC address.
 replace_macs() {
   for pair; do
-    in_settings -liF "${pair%/*}" | while read -r file; do sed -i "s/$pair/Ig" "$file"; done
+    search -liF "${pair%/*}" | while read -r file; do sed -i "s/$pair/Ig" "$file"; done
   done
 }
 
@@ -87,15 +103,16 @@ forget_leases() {
 
 # ifupdown configures a new card only if that is marked allow-hotplug.
 ifup_when_replaced() {
-  for card in $cards; do
-    read -r former <"/sys/class/net/$card/ifindex"
+  for interface in $configured; do
+    index=/sys/class/net/${interface%%[.:]*}/ifindex
+    read -r former <"$index"
     (
       tries=600
-      until read -r index <"/sys/class/net/$card/ifindex" && [ "$index" != "$former" ]; do
+      until read -r now <"$index" && [ "$now" != "$former" ]; do
         [ $((tries -= 1)) -gt 0 ] || exit
         sleep 0.2
       done
-      ifup "$card"
+      ifup "$interface"
     ) </dev/null >/dev/null 2>&1 &
   done
 }
@@ -105,21 +122,31 @@ exec </dev/null
 set_names
 replace_host_keys
 
-cards=
+# The MAC and IP addresses of the cards, as a regular expression.
+in_use=no-address
 for device in /sys/class/net/*/device; do
   [ -e "$device" ] || continue
-  card=${device%/device}
-  card=${card##*/}
-  if grep -qs "^$card=" /run/network/ifstate /var/run/ifstate; then
-    # The card is about to be removed, so a step that fails leaves nothing behind.
-    ifdown -f "$card" || true
-    cards="$cards $card"
-  fi
+  read -r mac <"${device%/device}/address"
+  in_use="$in_use|$mac"
 done
-static=$(static_addresses)
-find_settings
+! has ip || in_use=$in_use$(ip -o address show scope global |
+  while read -r _ card _ address _; do
+    [ ! -e "/sys/class/net/${card%%.*}/device" ] || printf '|%s' "${address%/*}"
+  done)
+
+configured=
+for state in /run/network/ifstate /var/run/ifstate; do
+  [ -z "$configured" ] && [ -f $state ] || continue
+  while IFS== read -r interface _; do
+    [ ! -e "/sys/class/net/${interface%%[.:]*}/device" ] || configured="$configured $interface"
+  done <$state
+done
+# The cards are about to be removed, so a step that fails leaves nothing behind.
+[ -z "$configured" ] || ifdown -f $configured || true
+
 replace_macs "$@"
 forget_leases
+fixed=$(fixed_settings)
 
 if [ -e $hook ]; then
   [ -x $hook ] || fail "$hook is not executable"
@@ -129,8 +156,8 @@ if [ -e $hook ]; then
 fi
 
 if [ $# -gt 0 ]; then
-  if [ -n "$static" ] && kept=$(static_addresses | grep -m 1 -Fx "$static"); then
-    fail "it has a static address ($kept), which $hook must change"
+  if [ -n "$fixed" ] && kept=$(fixed_settings | grep -m 1 -Fx "$fixed"); then
+    fail "it has a static address or DHCP identifier ($kept), which $hook must change"
   fi
   for master in /sys/class/net/*/master; do
     [ ! -e "${master%/master}/device" ] || fail "its card ${master%/master} is part of a bridge or bond"

@@ -87,7 +87,7 @@ record CloneResume(VmsImpl vms) {
         .resume(
             vm,
             this::currentState,
-            memory -> {
+            (memory, _) -> {
               try (VmSession session = vms.connector().hypervisor(vm)) {
                 if (session.vm().hasNetwork()) {
                   throw new RefusedException(
@@ -162,9 +162,9 @@ record CloneResume(VmsImpl vms) {
             .resume(
                 vm,
                 this::currentState,
-                saved -> {
+                (saved, paused) -> {
                   check(vm, saved, 1);
-                  clone.load(saved);
+                  clone.load(saved, paused);
                 });
     return () -> clone.connect(memory, Names.hostName(vm), context().config().clock());
   }

@@ -180,7 +180,8 @@ public record VmClones(
             List.of(),
             null,
             original.definition(),
-            setup.network());
+            setup.network(),
+            setup.resume());
     boolean stored = originals().define(original.entry(), first, true).isPresent();
     if (setup.needsDefinition() && !stored) {
       throw new RefusedException(
@@ -346,14 +347,7 @@ public record VmClones(
       Map<String, CloneOutcome> own = new LinkedHashMap<>();
       made.forEach((device, all) -> own.put(device, all.get(outcomes.size())));
       outcomes.add(
-          makeVm(
-              original,
-              batch,
-              name,
-              own,
-              makeSeed(original, batch, name, setup),
-              state,
-              setup.network()));
+          makeVm(original, batch, name, own, makeSeed(original, batch, name, setup), state, setup));
     }
     operation.step("origin");
     operation.recordOrigins(batch);
@@ -449,7 +443,7 @@ public record VmClones(
       Map<String, CloneOutcome> own,
       @Nullable CloneOutcome seed,
       @Nullable SavedVmState state,
-      @Nullable String network)
+      Setup setup)
       throws IOException {
     List<VmFile> files = copy(operation.firmware(batch.vm(), name, state));
     Map<String, Path> opens = new LinkedHashMap<>();
@@ -475,7 +469,8 @@ public record VmClones(
             files,
             seed == null ? null : new VmCopy.Seed(seed.disk().file(), original.seeds()),
             original.definition(),
-            network);
+            setup.network(),
+            setup.resume());
     List<VmCloneChange> changes = changes(original, copy);
     List<String> warnings = new ArrayList<>(original.warnings());
     if (files.isEmpty() && CloneVm.variablesIn(state).isPresent()) {

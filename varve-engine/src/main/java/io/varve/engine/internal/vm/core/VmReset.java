@@ -11,6 +11,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.RegisteredVm;
+import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.disk.snapshot.UndoSnapshots;
 import io.varve.engine.internal.store.lifecycle.CloneRow;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
@@ -233,7 +234,12 @@ record VmReset(VmsImpl vms, Machine machine, ResetPlan plan, VmResetSpec spec) {
                       state,
                       undo.keepAs(),
                       PendingRemark.replaced(until),
-                      machine.runs() ? Consistency.CRASH : Consistency.OFF);
+                      machine.runs() ? Consistency.CRASH : Consistency.OFF,
+                      () -> {
+                        if (spec.resume()) {
+                          VmConnector.factory(machine.guestAddress()).memoryClone().disconnect();
+                        }
+                      });
               return true;
             });
   }

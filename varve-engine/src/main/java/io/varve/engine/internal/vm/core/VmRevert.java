@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.core;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.job.OperationRunner;
@@ -18,6 +20,7 @@ import io.varve.engine.internal.disk.integrity.OutsideChanges;
 import io.varve.engine.internal.disk.merge.Reaper;
 import io.varve.engine.internal.disk.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.disk.snapshot.storage.RevertLive;
+import io.varve.engine.internal.store.journal.Steps;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
@@ -166,6 +169,7 @@ public final class VmRevert {
   /// Reverts the disks of a clone that is off to layers of its template, under their locks.
   ///
   /// @param template its state, of which the clone gets the UEFI variables and never the TPM
+  /// @param beforeChange runs when the present state has been saved, and before any disk changes
   void reset(
       String vm,
       List<ResolvedDisk> disks,
@@ -173,16 +177,22 @@ public final class VmRevert {
       @Nullable SavedVmState template,
       @Nullable String keepAs,
       PendingRemark remark,
-      Consistency atRest)
+      Consistency atRest,
+      Steps.Work beforeChange)
       throws IOException {
     List<VmFile> variables = variables(vm, template);
+    if (keepAs == null) {
+      beforeChange.run();
+    }
     ReturnFiles files =
         new ReturnFiles(
             template == null ? Map.of() : VmFileRestore.changed(variables, template),
             keepAs == null
                 ? null
-                : (id, journalArgs) ->
-                    stateCapture.beforeRevert(id, vm, disks, journalArgs, variables, atRest));
+                : (id, journalArgs) -> {
+                  stateCapture.beforeRevert(id, vm, disks, journalArgs, variables, atRest);
+                  beforeChange.run();
+                });
     revert.revertAll(disks, targets, keepAs, remark, files);
     for (ResolvedDisk disk : disks) {
       reaper.collect(disk.poolDir(), disk.disk().family(), false);
@@ -237,7 +247,7 @@ public final class VmRevert {
 
   /// Resumes a VM from the memory of the snapshot that backs its unchanged disks.
   void resume(String vm) throws IOException {
-    resume(vm, this::currentState, memory -> load(vm, memory));
+    resume(vm, this::currentState, (memory, paused) -> load(vm, memory, paused));
     setClock(vm);
   }
 
@@ -247,7 +257,8 @@ public final class VmRevert {
   }
 
   interface Loader {
-    void load(SavedMemory memory) throws IOException;
+    /// @param paused the guest must not run yet
+    void load(SavedMemory memory, boolean paused) throws IOException;
   }
 
   /// Loads the memory while nothing can change the disks, and returns it.
@@ -281,14 +292,37 @@ public final class VmRevert {
               machines.requireUnchanged(machine);
               SavedMemory memory = memory(vm, finder.find(machine, found));
               if (!unlocked) {
-                loader.load(memory);
+                loader.load(memory, false);
               }
               return memory;
             });
     if (unlocked) {
-      loader.load(saved);
+      loader.load(saved, true);
+      releaseIfUnchanged(machine, finder, saved);
     }
     return saved;
+  }
+
+  /// Another command may have changed the disks before QEMU had opened them.
+  private void releaseIfUnchanged(Machine machine, StateFinder finder, SavedMemory loaded)
+      throws IOException {
+    String vm = machine.name();
+    try (VmSession guest = connector.hypervisor(vm)) {
+      try {
+        if (!loaded.equals(
+            operations.onDisks(
+                machine.addresses(), found -> memory(vm, finder.find(machine, found))))) {
+          throw new BusyException(
+              ProblemCode.CONFLICT,
+              "the disks of VM '%s' changed while its memory was loaded".formatted(vm),
+              "Run the command again.");
+        }
+      } catch (VarveException e) {
+        guest.vm().powerOff();
+        throw e;
+      }
+      guest.vm().resume();
+    }
   }
 
   /// A resumed guest continues at the time of its snapshot. Warns if its agent cannot correct that.
@@ -402,9 +436,13 @@ public final class VmRevert {
             .collect(Collectors.toSet()));
   }
 
-  void load(String vm, SavedMemory memory) throws IOException {
+  private void load(String vm, SavedMemory memory, boolean paused) throws IOException {
     try (VmSession session = connector.hypervisor(vm)) {
-      session.vm().loadMemory(memory);
+      if (paused) {
+        session.vm().loadMemoryPaused(memory);
+      } else {
+        session.vm().loadMemory(memory);
+      }
     } catch (VmGoneException e) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
