@@ -176,8 +176,8 @@ class ResumedClonesIT {
   @Test
   void aCloneIsDisconnectedUntilItHasItsIdentity() throws IOException {
     setHook(
-        "ip link set eth0 up; cat /sys/class/net/eth0/carrier >/carrier; od -An -N16 -tx1 /dev/urandom >/random; (sleep"
-            + " 900 &); echo no $1; [ $1 != c-002 ]");
+        "ip link set eth0 up; cat /sys/class/net/eth0/carrier >/carrier; od -An -N16 -tx1"
+            + " /dev/urandom >/random; (sleep 900 &); echo no $1; [ $1 != c-002 ]");
     String output = vms.fails("vm clone gold c --resume --count 2");
     run("gold", "rm " + HOOK);
 
@@ -205,7 +205,7 @@ class ResumedClonesIT {
     String file = "/etc/network/lan";
     run(
         "gold",
-        "echo 'source lan' >>/etc/network/interfaces; echo ' up ip address add %s dev eth0' >%s"
+        "echo 'source /etc/network/lan' >>/etc/network/interfaces; echo ' up ip address add %s dev eth0' >%s"
             .formatted(address("gold"), file));
     vms.ok("vm snapshot gold@static --memory");
     setHook("rm " + file + "; touch " + file);
