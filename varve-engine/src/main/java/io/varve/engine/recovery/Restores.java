@@ -7,6 +7,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.replica.LiveState;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.view.DiskPlacement;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -336,8 +337,8 @@ public interface Restores {
     /// As a destination, such as `repo::usb`.
     String label();
 
-    /// True if the VM of these [ReplicaReader#settings] was backed up directly.
-    boolean isDirect(@Nullable String settings);
+    /// How the VM of these [ReplicaReader#settings] is registered if it is restored in place.
+    DiskPlacement placement(@Nullable String settings);
 
     /// A name with this prefix that no backup of a VM has.
     String freeName(String vm, String prefix) throws IOException;

@@ -23,6 +23,19 @@ public enum DiskPlacement {
     return this != ADOPTED;
   }
 
+  /// The command that creates a new VM from an earlier state of this one.
+  public String copyCommand(String vm) {
+    return (this == DIRECT
+            ? "varve vm restore repo::NAME/%s@BACKUP --as NEW-NAME --pool POOL"
+            : "varve vm clone %s@SNAPSHOT NEW-NAME --full --pool POOL")
+        .formatted(vm);
+  }
+
+  /// Where a read of a disk in place leaves its data on this host.
+  String hostCopy() {
+    return this == DIRECT ? "the scratch file of its read" : "its mirror";
+  }
+
   /// False if the VM's states exist only in its repositories.
   public boolean hasLocalStates() {
     return this != DIRECT;

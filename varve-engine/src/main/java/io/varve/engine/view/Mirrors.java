@@ -71,9 +71,7 @@ public interface Mirrors {
     /// Why a disk that is not excluded gets no mirror, as a predicate; null if it gets one.
     public @Nullable String obstacle(Source source) {
       return source.obstacle() == null && source.encrypted() && !plain
-          ? direct
-              ? "is encrypted, and the scratch file of its read would not be"
-              : "is encrypted, and its mirror would not be"
+          ? "is encrypted, and %s would not be".formatted(DiskPlacement.of(this).hostCopy())
           : source.obstacle();
     }
 

@@ -87,7 +87,9 @@ public final class Replacement {
       return repository.list().backups().stream()
           .filter(each -> each.manifest().name().equals(vm) && !each.isSaved())
           .max(Comparator.comparing(Backup::time))
-          .filter(each -> RepositoryArchive.isDirect(each.manifest().settings(), context))
+          .filter(each ->
+              RepositoryArchive.placement(each.manifest().settings(), context)
+                  == DiskPlacement.DIRECT)
           .isPresent();
     }
   }

@@ -11,6 +11,7 @@ import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.LiveState;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.ops.OperationContext;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
@@ -30,20 +31,22 @@ public record RepositoryArchive(OperationContext context, SelectedBackup source)
   }
 
   @Override
-  public boolean isDirect(@Nullable String settings) {
-    return isDirect(settings, context);
+  public DiskPlacement placement(@Nullable String settings) {
+    return placement(settings, context);
   }
 
-  /// True if the VM of a backup with these settings was backed up directly.
-  public static boolean isDirect(@Nullable String settings, OperationContext context) {
+  /// See [#placement(String)].
+  public static DiskPlacement placement(@Nullable String settings, OperationContext context) {
     try {
-      return settings != null
-          && !ApiJson.mapper().readTree(settings).path("policy").path("direct").isEmpty();
+      return settings == null
+              || ApiJson.mapper().readTree(settings).path("policy").path("direct").isEmpty()
+          ? DiskPlacement.MIRRORED
+          : DiskPlacement.DIRECT;
     } catch (JacksonException e) {
       context.warn(
           "the settings in the backup cannot be read, so the VM gets mirrors: "
               + e.getOriginalMessage());
-      return false;
+      return DiskPlacement.MIRRORED;
     }
   }
 

@@ -5,6 +5,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.drift.Drifts;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmException;
 import java.util.List;
@@ -98,9 +99,8 @@ public record RegisteredVm(
     return mirrors != null;
   }
 
-  /// True if its disks are read straight into repositories.
-  public boolean isDirect() {
-    return mirrors != null && mirrors.direct();
+  public DiskPlacement placement() {
+    return DiskPlacement.of(mirrors);
   }
 
   /// @param action what Varve cannot do to a VM with mirrors, such as `revert it`
@@ -116,11 +116,7 @@ public record RegisteredVm(
           "VM '%s' keeps its own disks, so Varve cannot %s".formatted(name, action),
           (instead.isEmpty() ? "" : instead + " ")
               + "For a copy of an earlier state: %s. To let Varve manage its disks, see: varve vm adopt --help"
-                  .formatted(
-                      (isDirect()
-                              ? "varve vm restore repo::NAME/%s@BACKUP --as NEW-NAME --pool POOL"
-                              : "varve vm clone %s@SNAPSHOT NEW-NAME --full --pool POOL")
-                          .formatted(name)));
+                  .formatted(placement().copyCommand(name)));
     }
   }
 }

@@ -13,6 +13,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -217,6 +218,11 @@ public final class VmCatalog {
   /// See [io.varve.engine.view.Mirrors#bitmapsBeforeAdoption].
   public Optional<Boolean> bitmapsBeforeAdoption(String name) throws IOException {
     return connections.find(name).map(VmConnection::directBitmaps);
+  }
+
+  /// [DiskPlacement#ADOPTED] for a VM that is not registered.
+  public DiskPlacement placement(String name) throws IOException {
+    return DiskPlacement.of(find(name).map(RegisteredVm::mirrors).orElse(null));
   }
 
   /// Records which disks a VM has now.

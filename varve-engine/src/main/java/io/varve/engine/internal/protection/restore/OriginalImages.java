@@ -15,6 +15,7 @@ import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.SetAside;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.mirror.OriginalLayout;
@@ -27,6 +28,7 @@ import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Image.Action;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmBackup;
@@ -83,7 +85,7 @@ abstract sealed class OriginalImages implements RestoreTarget
   static OriginalImages of(Attempt attempt) throws IOException {
     OriginalVm vm = new OriginalVm(attempt);
     Restores.Archive archive = attempt.archive();
-    if (!vm.isDirect() || vm.isOwnSource()) {
+    if (vm.placement() != DiskPlacement.DIRECT || vm.isOwnSource()) {
       return new MirroredImages(attempt, vm);
     }
     if (archive == null) {
@@ -95,6 +97,12 @@ abstract sealed class OriginalImages implements RestoreTarget
               .formatted(attempt.spec().name()));
     }
     return new StreamedImages(attempt, vm, archive);
+  }
+
+  /// True if [#of] has chosen a target that holds its backup for an interrupted restore.
+  static boolean holdsBackup(VmCatalog catalog, String vm, Restores.Transport transport) {
+    return transport.archive() != null
+        && Problems.guard(() -> catalog.placement(vm)) == DiskPlacement.DIRECT;
   }
 
   OriginalImages(Attempt attempt, OriginalVm vm) throws IOException {
@@ -314,7 +322,7 @@ abstract sealed class OriginalImages implements RestoreTarget
             spec.name(),
             address,
             vm.describe().uuid(),
-            Mirrors.Settings.initial(spec.pool(), vm.isDirect()));
+            Mirrors.Settings.initial(spec.pool(), vm.placement() == DiskPlacement.DIRECT));
     catalog.recordDisks(
         spec.name(), disks.targets().values().stream().map(DiskAddress::toString).toList());
   }

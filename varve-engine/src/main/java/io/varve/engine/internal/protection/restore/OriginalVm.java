@@ -28,6 +28,7 @@ import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaSnapshot;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmIdentity;
@@ -322,17 +323,18 @@ final class OriginalVm {
     return entry != null;
   }
 
-  /// True if it is backed up directly; or else, if it was when the selected backup was written.
-  boolean isDirect() throws IOException {
+  /// The present one; or else, the one that it had when the selected backup was written.
+  DiskPlacement placement() throws IOException {
     Restores.Archive archive = attempt.archive();
     // An interrupted attempt may have registered it.
     return connector
         .catalog()
         .find(spec.name())
-        .map(RegisteredVm::isDirect)
+        .map(RegisteredVm::placement)
         .orElseGet(() ->
-            archive != null
-                && archive.isDirect(attempt.reader().settings(point.disks().getFirst().replica())));
+            archive == null
+                ? DiskPlacement.MIRRORED
+                : archive.placement(attempt.reader().settings(point.disks().getFirst().replica())));
   }
 
   /// True if its domain is defined.

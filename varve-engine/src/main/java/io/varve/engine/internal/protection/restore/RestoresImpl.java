@@ -25,6 +25,7 @@ import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.tree.Plan;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.core.VmReattachment;
 import io.varve.engine.internal.vm.mirror.OriginalPlace;
@@ -345,8 +346,7 @@ public final class RestoresImpl implements Restores {
     boolean streamed =
         spec != null
             && spec.target() == Target.ORIGINAL_IMAGES
-            && transport.archive() != null
-            && services.mirrors().isDirect(restore.name());
+            && OriginalImages.holdsBackup(connector.catalog(), restore.name(), transport);
     if (streamed || restore.live() || (spec != null && spec.mode() == Mode.LIVE)) {
       new SourceHold(context, resolver.pool(restore.pool()), restore.name()).abandon(transport);
     }

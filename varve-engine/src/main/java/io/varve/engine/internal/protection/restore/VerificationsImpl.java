@@ -24,6 +24,7 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.text.Names;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.vm.BootTest;
 import java.io.IOException;
 import java.time.Duration;
@@ -260,7 +261,7 @@ public final class VerificationsImpl implements Verifications {
       if (spec.repository() == null) {
         // The first direct backup may be still to come.
         if (spec.pool() != null
-            || connector.catalog().find(spec.vm()).filter(RegisteredVm::isDirect).isEmpty()) {
+            || connector.catalog().placement(spec.vm()) != DiskPlacement.DIRECT) {
           target(spec, null);
         }
       } else {

@@ -6,10 +6,12 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.mirror.InPlaceDriver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.model.VmDiskView;
@@ -84,11 +86,14 @@ final class SubjectResolver {
 
   /// The disks of a VM with direct backups have no data of their own.
   private boolean isRecordOf(ScheduleSubject disk, ScheduleSubject vm) {
-    return disk.kind() == Kind.DISK
-        && vm.kind() == Kind.VM
-        && Problems.guard(() -> vms.require(vm.name()).isDirect())
-        && services.vms().show(vm.name()).disks().stream()
-            .anyMatch(each -> disk.name().equals(each.disk()));
+    if (disk.kind() != Kind.DISK || vm.kind() != Kind.VM) {
+      return false;
+    }
+    RegisteredVm entry = Problems.guard(() -> vms.require(vm.name()));
+    return entry.isMirrored()
+        && InPlaceDriver.of(entry)
+            .records(() -> services.vms().show(vm.name()))
+            .contains(disk.name());
   }
 
   /// Most VMs have one disk, and both have one name: the disk is meant then.

@@ -19,6 +19,7 @@ import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.Waits;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.DeletedDiskView;
@@ -29,6 +30,7 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.VmSchedules;
 import io.varve.engine.view.VmTrash;
 import java.io.IOException;
@@ -134,7 +136,7 @@ final class UpkeepRun {
   private boolean completeAdoptions(ScheduleAssignments units) throws IOException {
     boolean any = false;
     for (RegisteredVm vm : vms.listed()) {
-      if (vm.isDirect()
+      if (vm.placement() == DiskPlacement.DIRECT
           && (lacksRecords(vm)
               || targetsOf(units, vm.name()).stream()
                   .flatMap(unit -> Objects.requireNonNull(unit.vm()).disks().stream())
@@ -200,7 +202,7 @@ final class UpkeepRun {
     List<ScheduleTarget> due =
         scheduled.stream().anyMatch(unit -> take.isDue(unit, now)) ? scheduled : List.of();
     events.enter(FailureCause.Step.SNAPSHOT);
-    if (!due.isEmpty() && services.mirrors().isDirect(vm)) {
+    if (!due.isEmpty() && isDirect(due.getFirst())) {
       take.backUp(due, backups, now);
     } else {
       take.run(due, List.of(), now);
@@ -584,7 +586,10 @@ final class UpkeepRun {
   }
 
   private boolean isDirect(ScheduleTarget unit) {
-    return unit.mirrors() && unit.vm() != null && services.mirrors().isDirect(unit.vm().name());
+    VmView vm = unit.vm();
+    return unit.mirrors()
+        && vm != null
+        && Problems.guard(() -> vms.placement(vm.name())) == DiskPlacement.DIRECT;
   }
 
   /// Reports a pool that is too full. A direct backup stores nothing there.

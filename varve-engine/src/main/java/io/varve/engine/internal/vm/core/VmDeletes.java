@@ -34,6 +34,7 @@ import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.core.VmSnapshot.Member;
+import io.varve.engine.internal.vm.mirror.InPlaceDriver;
 import io.varve.engine.internal.vm.mirror.MirrorRelease;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
@@ -290,12 +291,11 @@ public record VmDeletes(
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
     for (ResolvedDisk disk : own) {
       DiskAddress address = DiskAddress.parse(disk.address());
-      // An undelete would turn a record into a disk of zeros.
-      boolean empty =
-          entry.isDirect() && context.read(tx -> tx.snapshots(disk.disk().id())).isEmpty();
-      outcomes.put(
-          address,
-          diskOperations.delete(address, true, empty ? Duration.ZERO : planner.grace(disk)));
+      Duration grace = planner.grace(disk);
+      if (entry.isMirrored()) {
+        grace = InPlaceDriver.of(entry).grace(context, disk, grace);
+      }
+      outcomes.put(address, diskOperations.delete(address, true, grace));
     }
     if (plan.undefines()) {
       undefine(vm, !plan.files().isEmpty());

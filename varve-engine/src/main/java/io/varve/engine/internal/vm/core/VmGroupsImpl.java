@@ -15,6 +15,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.vm.mirror.InPlaceDriver;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -159,9 +160,7 @@ public final class VmGroupsImpl implements VmGroups {
       if (entry.isMirrored()) {
         throw refusal(
             name,
-            entry.isDirect()
-                ? "its disks are left in place, and backed up directly"
-                : "its disks are left in place, and only mirrored in a pool",
+            InPlaceDriver.of(entry).groupObstacle(),
             "Leave it out, or move its disks into the pool: see varve vm adopt --help");
       }
       Machine machine = vms.disks().of(name, returning);

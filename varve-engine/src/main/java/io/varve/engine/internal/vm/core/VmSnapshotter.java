@@ -32,6 +32,7 @@ import io.varve.engine.internal.store.state.VmStateWriter;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.mirror.InPlaceDriver;
 import io.varve.engine.internal.vm.mirror.MirrorDisks;
 import io.varve.engine.internal.vm.mirror.MirrorPull;
 import io.varve.engine.model.Consistency;
@@ -224,14 +225,7 @@ public record VmSnapshotter(
         entry.requireOwned(
             spec.memory() ? "save its memory" : "take a snapshot of only some of them");
       }
-      if (entry.isDirect()) {
-        throw new RefusedException(
-            ProblemCode.VM_REFUSED,
-            "VM '%s' is backed up directly, so its snapshots exist only in repositories"
-                .formatted(name),
-            "Back it up: varve backup create %s REPO. For replicas in a pool, give it mirrors: varve vm protect %1$s --no-direct"
-                .formatted(name));
-      }
+      InPlaceDriver.of(entry).requireSnapshots(entry);
       return pull(entry, snapshot, spec, remark);
     }
     if (machine.runs() && spec.memory()) {

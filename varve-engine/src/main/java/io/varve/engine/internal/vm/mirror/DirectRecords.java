@@ -32,7 +32,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Exchanges the records of a VM's direct backups for disks in a pool, and back. The VM keeps its
@@ -50,13 +49,7 @@ public record DirectRecords(MirrorDisks mirrors, VmProtection protection) {
 
   /// True for a VM with direct backups, unless it still has snapshots from its time with mirrors.
   public boolean areAllOf(RegisteredVm vm) throws IOException {
-    return vm.isDirect() && all(vm).stream().noneMatch(mirrors::hasSnapshot);
-  }
-
-  private List<ResolvedDisk> all(RegisteredVm vm) throws IOException {
-    return Stream.concat(
-            mirrors.of(vm.name()).values().stream(), mirrors.former(vm.name()).stream())
-        .toList();
+    return vm.isMirrored() && !InPlaceDriver.of(vm).isAdoptedThroughMirrors(mirrors, vm);
   }
 
   /// The addresses of the records, whose names the adopted disks get.
@@ -134,7 +127,7 @@ public record DirectRecords(MirrorDisks mirrors, VmProtection protection) {
     }
     // The record of a detached disk stays until its removal is accepted.
     Set<UUID> detached = new VmMembership(context()).detached(vm.name()).keySet();
-    for (ResolvedDisk record : all(vm).reversed()) {
+    for (ResolvedDisk record : mirrors.all(vm.name()).reversed()) {
       if (!detached.contains(record.disk().id())) {
         context().step("vm-adopt", "record");
         mirrors
@@ -173,9 +166,11 @@ public record DirectRecords(MirrorDisks mirrors, VmProtection protection) {
 
   /// True if all disks of its backups are in pools by now, as after an interrupted adoption.
   boolean isAdopted(RegisteredVm vm, VmSession session) throws IOException {
+    if (!areAllOf(vm)) {
+      return false;
+    }
     Set<String> inPools = disksInPools(session).keySet();
     return !inPools.isEmpty()
-        && areAllOf(vm)
         && mirrors.selection().backedUp(session, Objects.requireNonNull(vm.mirrors())).stream()
             .allMatch(each -> each.kind() != VmBackup.Kind.DISK || inPools.contains(each.device()));
   }

@@ -19,6 +19,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.replica.LiveState;
 import io.varve.engine.view.DirectVms;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmBackup;
@@ -80,7 +81,7 @@ public final class DirectSession implements DirectVms.Session {
 
   public static RegisteredVm requireDirect(MirrorDisks mirrors, String name) throws IOException {
     RegisteredVm vm = mirrors.connector().catalog().require(name);
-    if (!vm.isDirect()) {
+    if (vm.placement() != DiskPlacement.DIRECT) {
       throw new BusyException(
           ProblemCode.CONFLICT,
           "VM '%s' is no longer backed up directly".formatted(name),

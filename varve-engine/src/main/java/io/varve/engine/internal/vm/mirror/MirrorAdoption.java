@@ -61,7 +61,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
                   disk.source(),
                   disk.mirror(),
                   List.of(),
-                  vm.isDirect() ? session.vm().backup().estimateData(disk.device()) : 0,
+                  InPlaceDriver.of(vm).bytesToAdopt(session, disk.device()),
                   false));
           notes.add("%s stays in place; the VM continues on its mirror".formatted(disk.source()));
         }

@@ -45,6 +45,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.BiPredicate;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /// Creates and updates the mirrors of VMs.
 public record MirrorDisks(
@@ -84,6 +85,11 @@ public record MirrorDisks(
   /// By device.
   Map<String, ResolvedDisk> of(String vm) throws IOException {
     return connector.catalog().find(vm).map(new VmMembership(context)::mirrors).orElse(Map.of());
+  }
+
+  /// The present and the former ones.
+  List<ResolvedDisk> all(String vm) throws IOException {
+    return Stream.concat(of(vm).values().stream(), former(vm).stream()).toList();
   }
 
   /// Chooses the mirror of each source. One that the disk or its device had earlier is used again.
@@ -127,11 +133,9 @@ public record MirrorDisks(
     return planned;
   }
 
-  /// Empty for the records of direct backups, whose pool may be created after the plan.
+  /// See [InPlaceDriver#pool].
   Optional<PoolDirectory> poolOf(Mirrors.Settings settings) {
-    return settings.direct() && context.read(tx -> tx.pool(settings.pool())).isEmpty()
-        ? Optional.empty()
-        : Optional.of(new Resolver(context).pool(settings.pool()));
+    return InPlaceDriver.of(settings).pool(context, settings.pool());
   }
 
   private void requireLocal(PoolDirectory poolDir) throws IOException {

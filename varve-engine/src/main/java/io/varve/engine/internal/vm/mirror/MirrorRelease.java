@@ -27,7 +27,6 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmGoneException;
-import io.varve.engine.vm.VmState;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -112,18 +111,8 @@ public record MirrorRelease(
   /// @throws RefusedException if the VM has mirrors without data, or its domain still exists
   public static void requireDomainGone(VmConnector connector, RegisteredVm vm, String action)
       throws IOException {
-    if (vm.isDirect()) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "VM '%s' is backed up directly, and has no disks in a pool, so Varve cannot %s"
-              .formatted(vm.name(), action),
-          "Restore it from a backup: varve vm restore repo::NAME/%s --replace"
-              .formatted(vm.name()));
-    }
-    if (vm.isMirrored() && hasDomain(connector, vm)) {
-      vm.requireOwned(
-          action + " while its domain exists",
-          "'varve vm revert' writes a snapshot of one VM back to them.");
+    if (vm.isMirrored()) {
+      InPlaceDriver.of(vm).requireTakeOver(connector, vm, action);
     }
   }
 
@@ -226,9 +215,7 @@ public record MirrorRelease(
     UUID owner = vm.vmId();
     if (settings != null && owner != null && hasDomain(connector, vm)) {
       try (VmSession session = connector.hypervisor(vm)) {
-        // Only the mirrors of earlier releases had bitmaps that outlast QEMU.
-        boolean bitmaps =
-            settings.bitmaps() && !(settings.direct() && session.vm().state() == VmState.OFF);
+        boolean bitmaps = settings.bitmaps() && InPlaceDriver.of(settings).mayHaveBitmaps(session);
         session.vm().backup().cleanUp(owner, bitmaps).forEach(context.config().progress()::warning);
       }
     }

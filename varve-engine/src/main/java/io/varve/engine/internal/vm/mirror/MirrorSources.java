@@ -22,6 +22,7 @@ import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import io.varve.image.words.ShellWord;
@@ -202,5 +203,20 @@ public record MirrorSources(Context context, VmConnector connector) {
     } catch (VmGoneException _) {
       return false;
     }
+  }
+
+  /// @param unknown receives the devices that the result does not include
+  static long estimateData(VmSession session, List<String> devices, List<String> unknown)
+      throws IOException {
+    long bytes = 0;
+    for (String device : devices) {
+      try {
+        bytes += session.vm().backup().estimateData(device);
+      } catch (VmException _) {
+        // The plan says so, and the pull estimates it through QEMU.
+        unknown.add(device);
+      }
+    }
+    return bytes;
   }
 }

@@ -8,7 +8,6 @@ import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.pool.PoolLocks;
-import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmGoneException;
@@ -34,33 +33,17 @@ public record MirrorUpkeep(MirrorDisks mirrors, VmProtection protection) {
       if (lock != null) {
         try (VmSession session = mirrors.connector().hypervisor(vm)) {
           session.vm().backup().cleanUp(owner, false);
-          if (settings.direct()) {
-            DirectRecords records = new DirectRecords(mirrors, protection);
-            if (records.isAdopted(vm, session)) {
-              records.completeAdoption(vm, session);
-              new StartRecords(mirrors.context(), mirrors.connector()).publish(name);
-            }
-            return;
-          }
-          if (mirrors.of(name).values().stream()
-              .anyMatch(each -> mirrors.row(each).layer() == null)) {
-            mirrors.release().discardPartial(vm);
-          }
-          if (settings.bitmaps()) {
-            session.vm().backup().removeStaleBitmaps(owner);
+          InPlaceDriver.of(settings).tidy(mirrors, vm, session);
+          DirectRecords records = new DirectRecords(mirrors, protection);
+          if (records.isAdopted(vm, session)) {
+            records.completeAdoption(vm, session);
+            new StartRecords(mirrors.context(), mirrors.connector()).publish(name);
           }
         } catch (VmGoneException | VmStartedException _) {
           // The checks report a missing domain, and the next pull replaces a running VM's bitmaps.
         }
       }
     }
-  }
-
-  /// True for a VM whose disks are read straight into repositories.
-  public boolean isDirect(String vm) {
-    return Problems.guard(() -> mirrors.connector().catalog().find(vm))
-        .filter(RegisteredVm::isDirect)
-        .isPresent();
   }
 
   /// The former mirrors of a VM whose removal was accepted. An earlier release, whose rows have no

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
-import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -16,17 +15,16 @@ import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.ReplicaRow;
-import io.varve.engine.internal.store.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmBackup;
-import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
@@ -212,6 +210,9 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
               ? domain.vm()
               : successorOf != null ? successorOf : freeName(domain, settings);
       RegisteredVm known = catalog().find(name).orElse(null);
+      InPlaceDriver driver = InPlaceDriver.of(settings);
+      boolean switched =
+          known != null && known.isMirrored() && known.placement() != DiskPlacement.of(settings);
       if (known != null) {
         requireNoOwnDisks(known);
       }
@@ -224,7 +225,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
             mirrors.plan(
                 session, settings, mirrors.selection().select(session, settings, _ -> true));
         if (!dryRun) {
-          if (known != null && (!settings.bitmaps() || settings.direct() != known.isDirect())) {
+          if (known != null && (!settings.bitmaps() || switched)) {
             MirrorRelease.cleanDomain(mirrors.context(), mirrors.connector(), known);
           }
           catalog().publisher().setMirrors(name, domain.address(), domain.uuid(), settings);
@@ -241,10 +242,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
               protection.release(name, mirror);
             }
           }
-          mirrors.create(session, planned, settings.direct());
-          if (known != null && known.isDirect() && !settings.direct()) {
-            makeSnapshotDue(name);
-          }
+          driver.create(mirrors, session, planned, switched);
           if (known == null) {
             mirrors.recordFormerAsDetached(name, sources);
           }
@@ -258,11 +256,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
         return new Mirrors.Plan(
             name,
             planned,
-            !dryRun
-                ? null
-                : settings.direct()
-                    ? spaceOfDirect(session, planned, known)
-                    : space(session, planned),
+            dryRun ? driver.space(mirrors, session, planned, known) : null,
             unsaved,
             !backup.yieldsToStart()
                 && planned.stream().anyMatch(disk -> !Placeholder.is(disk.device())));
@@ -270,81 +264,13 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     });
   }
 
-  /// Mirrors that were records have no data until their first snapshot.
-  private void makeSnapshotDue(String vm) throws IOException {
-    for (ResolvedDisk mirror : mirrors.of(vm).values()) {
-      mirrors
-          .context()
-          .write(tx -> ScheduleRunRow.ROWS.in(tx, mirror.disk().pool()).delete(mirror.disk().id()));
-    }
-  }
-
-  /// The pool needs none of it. Null unless the VM is new.
-  private Mirrors.@Nullable Space spaceOfDirect(
-      VmSession session, List<Mirrors.Disk> planned, @Nullable RegisteredVm known)
-      throws IOException {
-    List<String> devices = Placeholder.others(planned.stream().map(Mirrors.Disk::device).toList());
-    if (devices.isEmpty() || (known != null && known.isMirrored())) {
-      return null;
-    }
-    List<String> unknown = new ArrayList<>();
-    long bytes = estimateData(session, devices, unknown);
-    VmBackup.Scratch scratch =
-        session
-            .vm()
-            .backup()
-            .scratch(devices, mirrors.scratchOfDirect(mirrors.context().config().home()));
-    return new Mirrors.Space(bytes, unknown, Long.MAX_VALUE, Long.MAX_VALUE, scratch);
-  }
-
-  private Mirrors.@Nullable Space space(VmSession session, List<Mirrors.Disk> planned)
-      throws IOException {
-    Resolver resolver = new Resolver(mirrors.context());
-    List<Mirrors.Disk> added =
-        planned.stream()
-            .filter(disk -> !Placeholder.is(disk.device()))
-            .filter(disk ->
-                resolver.idOf(disk.mirror()).isEmpty()
-                    || !mirrors.hasSnapshot(resolver.disk(DiskAddress.parseDisk(disk.mirror()))))
-            .toList();
-    if (added.isEmpty()) {
-      return null;
-    }
-    List<String> unknown = new ArrayList<>();
-    long bytes = estimateData(session, added.stream().map(Mirrors.Disk::device).toList(), unknown);
-    String pool = Objects.requireNonNull(DiskAddress.parseDisk(added.getFirst().mirror()).pool());
-    MirrorSpace space = mirrors.space(session.name(), resolver.pool(pool));
-    List<String> devices = Placeholder.others(planned.stream().map(Mirrors.Disk::device).toList());
-    return new Mirrors.Space(
-        bytes,
-        unknown,
-        Math.max(0, space.available()),
-        space.usable(),
-        session.vm().backup().scratch(devices, space.forScratch()));
-  }
-
   @Override
   public long estimateData(String address, List<String> devices) {
     return Problems.guard(() -> {
       try (VmSession session = VmConnector.hypervisor(address, address)) {
-        return estimateData(session, devices, new ArrayList<>());
+        return MirrorSources.estimateData(session, devices, new ArrayList<>());
       }
     });
-  }
-
-  /// @param unknown receives the devices that the result does not include
-  private static long estimateData(VmSession session, List<String> devices, List<String> unknown)
-      throws IOException {
-    long bytes = 0;
-    for (String device : devices) {
-      try {
-        bytes += session.vm().backup().estimateData(device);
-      } catch (VmException _) {
-        // The plan says so, and the pull estimates it through QEMU.
-        unknown.add(device);
-      }
-    }
-    return bytes;
   }
 
   /// An outdated definition may name other images than the VM's disks.

@@ -214,8 +214,8 @@ public final class OriginalWriter implements Closeable {
     } else if (action != Action.KEEP) {
       original.create(content, action == Action.REPLACE, reports);
     }
-    if (action != Action.KEEP && vm.isDirect()) {
-      mirrors.resize(resolve(mirror), content.size());
+    if (action != Action.KEEP) {
+      InPlaceDriver.of(vm).imageWritten(mirrors, resolve(mirror), content.size());
     }
     context.step("restore", "written");
     mirrors.update(
