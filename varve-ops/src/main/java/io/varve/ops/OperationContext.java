@@ -37,6 +37,11 @@ public interface OperationContext {
     return Internals.of(varve());
   }
 
+  /// The operations that depend on where a VM has its disks now.
+  ///
+  /// @param vm any other text, such as the address of a domain, gets those of an adopted VM
+  StorageDriver storage(String vm);
+
   /// The same engine with no other pools than these, for work that another caller has stored.
   ///
   /// @param only empty for no further limit

@@ -35,9 +35,4 @@ public enum DiskPlacement {
   String hostCopy() {
     return this == DIRECT ? "the scratch file of its read" : "its mirror";
   }
-
-  /// False if the VM's states exist only in its repositories.
-  public boolean hasLocalStates() {
-    return this != DIRECT;
-  }
 }

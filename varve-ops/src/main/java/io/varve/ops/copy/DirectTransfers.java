@@ -12,6 +12,7 @@ import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.view.DirectVms;
+import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.repository.RepositoryTarget;
@@ -63,7 +64,7 @@ public final class DirectTransfers {
   static Map<String, String> vmsByDisk(OperationContext context) {
     Map<String, String> all = new HashMap<>();
     for (VmDirectory.Listing vm : context.internals().vmDirectory().list()) {
-      if (!context.internals().mirrors().placement(vm.name()).hasLocalStates()) {
+      if (context.internals().mirrors().placement(vm.name()) == DiskPlacement.DIRECT) {
         vm.disks().forEach(disk -> all.put(disk, vm.name()));
       }
     }

@@ -13,6 +13,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.StorageDriver;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
@@ -20,6 +21,7 @@ import io.varve.ops.protection.ProtectionHandlers;
 import io.varve.ops.protection.SettingsCapture;
 import io.varve.ops.run.RunRecorder;
 import io.varve.ops.sharing.Router;
+import io.varve.ops.vm.StorageDrivers;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
@@ -174,6 +176,11 @@ final class RequestContext implements OperationContext, ProgressListener {
   @Override
   public @Nullable String hostSettings(VmView vm, String to, boolean followed) {
     return new SettingsCapture(this).of(vm, to, followed);
+  }
+
+  @Override
+  public StorageDriver storage(String vm) {
+    return StorageDrivers.of(vm, this);
   }
 
   @Override

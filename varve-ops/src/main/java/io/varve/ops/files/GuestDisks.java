@@ -14,13 +14,11 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.text.Names;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
-import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.Closeable;
@@ -28,6 +26,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -70,40 +69,15 @@ final class GuestDisks implements Closeable {
 
   /// @param disk the name of a disk, or else of a VM
   void open(@Nullable String pool, String disk, String snapshot) throws IOException {
-    Destination direct = pool == null ? repositoryOfDirect(disk, snapshot) : null;
-    if (direct != null) {
-      openBackup(direct, disk, snapshot);
+    Optional<Destination> repository =
+        pool == null ? context.storage(disk).repositoryOf(snapshot) : Optional.empty();
+    if (repository.isPresent()) {
+      openBackup(repository.get(), disk, snapshot);
     } else if (pool != null && Destination.repositoryIn(pool).isPresent()) {
       openBackup(Destinations.parse(pool), Addresses.of(null, disk, snapshot).disk(), snapshot);
     } else {
       openSnapshot(Addresses.of(pool, disk, snapshot), snapshot);
     }
-  }
-
-  /// A connected repository that has this backup of a VM without local snapshots; else null.
-  private @Nullable Destination repositoryOfDirect(String vm, String snapshot) throws IOException {
-    Internals engine = context.internals();
-    if (!Names.isValid(vm)
-        || engine.mirrors().placement(vm).hasLocalStates()
-        || engine.directVms().leftovers(vm).snapshots().stream()
-            .anyMatch(each -> each.name().equals(snapshot))) {
-      return null;
-    }
-    for (String to : engine.vmDirectory().destinations(vm)) {
-      Destination from = Destinations.parse(to);
-      if (from.isRepository() && LocalDrive.absent(context, from).isEmpty()) {
-        try (Repository repository = RepositoryAccess.open(context, from.name(), null)) {
-          if (repository.list().backups().stream()
-              .anyMatch(each -> each.label().equals(vm + "@" + snapshot))) {
-            return from;
-          }
-        }
-      }
-    }
-    throw new NotFoundException(
-        ProblemCode.SNAPSHOT_NOT_FOUND,
-        "no connected repository has a backup %s@%s".formatted(vm, snapshot),
-        "List its backups: varve vm show " + vm);
   }
 
   private void openSnapshot(DiskAddress address, String snapshot) throws IOException {

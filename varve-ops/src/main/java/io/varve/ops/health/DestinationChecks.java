@@ -5,7 +5,6 @@ import io.varve.api.Problem;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.RepositoryLock;
 import io.varve.api.copy.CopyOperations;
-import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
@@ -217,21 +216,12 @@ record DestinationChecks(
                       ? isOutage(cause(copy))
                       : disk.equals(on) || cause.equals(cause(copy))));
     }
-    String vm = inventory.vmsByDisk().get(copy.disk());
-    if (vm != null && !isBackup(copy) && isAutomatic(copy) && copy.last() != null && isDirect(vm)) {
-      return found
-          .add(
-              FindingCode.REPLICA_BEHIND,
-              disk,
-              "the replica in %s gets no new snapshots, because VM '%s' is backed up directly"
-                  .formatted(copy.to(), vm),
-              FixCommand.of(ProtectionOperations.PROTECT, "vm protect")
-                  .operand("vm", vm)
-                  .word("--no-direct")
-                  .field("direct", "false")
-                  .to("Give it mirrors"))
-          .or(forget(copy))
-          .from(cause(copy));
+    if (!isBackup(copy) && isAutomatic(copy) && copy.last() != null) {
+      Optional<Finding> stopped =
+          new DirectChecks(context, inventory, found).stoppedReplica(copy, disk);
+      if (stopped.isPresent()) {
+        return stopped.get().or(forget(copy)).from(cause(copy));
+      }
     }
     if (!isBehind(copy)) {
       return null;
@@ -249,10 +239,6 @@ record DestinationChecks(
         .or(forget(copy))
         .from(cause(copy))
         .urgentIf(isAutomatic(copy));
-  }
-
-  private boolean isDirect(String vm) {
-    return !context.internals().mirrors().placement(vm).hasLocalStates();
   }
 
   private static boolean isAutomatic(CopyView copy) {

@@ -23,7 +23,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /// Reports a VM that has lost its domain, a disk or an image, with the ways to get that back.
 record LostVmChecks(OperationContext context, Inventory inventory, Findings found) {
@@ -93,7 +92,7 @@ record LostVmChecks(OperationContext context, Inventory inventory, Findings foun
   void lostImage(VmFault fault) {
     String vm = fault.vm();
     List<Fix> fixes = new ArrayList<>();
-    String repository = directSource(vm);
+    String repository = new DirectChecks(context, inventory, found).repositoryOf(vm);
     if (repository != null) {
       fixes.add(
           toOriginal(repository, vm)
@@ -115,15 +114,6 @@ record LostVmChecks(OperationContext context, Inventory inventory, Findings foun
             .asCause()
             .asConsequence();
     fixes.stream().skip(1).forEach(finding::or);
-  }
-
-  /// The repository with the newest direct backup of a VM; null if it has none.
-  private @Nullable String directSource(String vm) {
-    return context.internals().mirrors().placement(vm).hasLocalStates()
-        ? null
-        : RestoreSource.of(found, inventory.disksOf(vm))
-            .map(RestoreSource::destination)
-            .orElse(null);
   }
 
   /// @param pool of the VM's mirrors, or a repository
@@ -154,7 +144,7 @@ record LostVmChecks(OperationContext context, Inventory inventory, Findings foun
             command.to(
                 "Define it on its mirrors, which discards the writes since its last snapshot"))
         .ifPresent(fixes::add);
-    String repository = directSource(vm);
+    String repository = new DirectChecks(context, inventory, found).repositoryOf(vm);
     RestoreSource.of(found, mirrors)
         .filter(_ -> repository == null)
         .map(source ->

@@ -2,7 +2,6 @@
 package io.varve.ops.health;
 
 import io.varve.api.Permission;
-import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationOperations;
 import io.varve.api.recovery.VerificationSchedule;
@@ -11,11 +10,9 @@ import io.varve.api.scrub.ScrubOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
-import io.varve.backup.Repositories;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.model.Cadence;
-import io.varve.engine.model.CopyView;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
@@ -23,7 +20,6 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
-import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -52,6 +48,7 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
         UpkeepRecord.read(context)
             .filter(last -> !last.ran() && inventory.isRecent(last.time(), DELAY))
             .isPresent();
+    DirectChecks direct = new DirectChecks(context, inventory, found);
     Map<String, List<Finding>> full = new TreeMap<>();
     for (ScheduleView view : inventory.promises().schedules()) {
       ScheduleSubject subject = view.schedule().subject();
@@ -66,8 +63,8 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
         if (isFull(view)) {
           full.computeIfAbsent(poolOf(subject), _ -> new ArrayList<>()).add(finding);
         }
-      } else if (lacksRepository(view)) {
-        withoutRepository(subject);
+      } else if (direct.lacksRepository(view)) {
+        direct.withoutRepository(subject);
       } else if (overdue != null) {
         found
             .add(FindingCode.SNAPSHOT_OVERDUE, subject, overdue, FixCommand.upkeep().to("Take it"))
@@ -87,48 +84,6 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
             .replacing(all);
       }
     });
-  }
-
-  /// True if the VM is backed up directly, and has nowhere to go. [RestoreChecks] reports a VM
-  /// whose restore is the cause.
-  private boolean lacksRepository(ScheduleView view) {
-    ScheduleSubject subject = view.schedule().subject();
-    String vm = subject.name();
-    return subject.kind() == ScheduleSubject.Kind.VM
-        && !view.schedule().keep().isNone()
-        && inventory.disksOf(vm).stream()
-            .flatMap(disk -> inventory.replicasOf(disk).stream())
-            .noneMatch(CopyView::following)
-        && !context.internals().mirrors().placement(vm).hasLocalStates()
-        && context.internals().vmDirectory().destinations(vm).isEmpty()
-        && inventory.differences().stream()
-            .noneMatch(each -> vm.equals(each.vm()) && each.stopsProtection());
-  }
-
-  private void withoutRepository(ScheduleSubject vm) throws IOException {
-    Repositories home = RepositoryAccess.of(context);
-    List<String> repositories = new ArrayList<>();
-    for (String name : context.caller().isLimitedToPools() ? List.<String>of() : home.names()) {
-      if (home.get(name).settings().asOf() == null) {
-        repositories.add(name);
-      }
-    }
-    Fix first =
-        repositories.isEmpty()
-            ? FixCommand.manual("Add one with 'varve repo add', and check the status again.")
-            : FixCommand.of(ProtectionOperations.PROTECT, "vm protect")
-                .operand("vm", vm.name())
-                .list("to", List.of(Destination.repository(repositories.getFirst()).toString()))
-                .to("Give it one");
-    found
-        .add(
-            FindingCode.SCHEDULE_BLOCKED,
-            vm,
-            "it is backed up directly, and has no repository",
-            first)
-        .asConsequence()
-        .covering(Step.SNAPSHOT)
-        .or(VmChecks.unprotect(vm.name()));
   }
 
   private String poolOf(ScheduleSubject subject) {

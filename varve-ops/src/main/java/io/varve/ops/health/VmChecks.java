@@ -12,13 +12,12 @@ import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Inspection.VmFault;
-import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
+import io.varve.ops.StorageDriver;
 import io.varve.ops.io.SystemdUnit;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
@@ -327,8 +326,7 @@ final class VmChecks {
     }
     List<String> devices = disks.stream().map(ExcludedDisk::device).toList();
     boolean one = disks.size() == 1;
-    Optional<Mirrors.Settings> mirrors = context.internals().mirrors().settings(vm.name());
-    boolean direct = !DiskPlacement.of(mirrors.orElse(null)).hasLocalStates();
+    StorageDriver storage = context.storage(vm.name());
     String named =
         (one ? "disk " : "disks ")
             + Findings.some(disks.stream().map(ExcludedDisk::label).toList());
@@ -337,9 +335,7 @@ final class VmChecks {
         && vm.disks().stream().anyMatch(each -> devices.contains(each.device()))) {
       String pool =
           inventory.disksOf(vm.name()).stream().findFirst().map(Addresses::pool).orElse(null);
-      String purpose =
-          direct ? "Back %s up" : mirrors.isPresent() ? "Mirror %s" : "Move %s into the pool";
-      fixes.add(protect(vm.name()).option("pool", pool).to(purpose.formatted(one ? "it" : "them")));
+      fixes.add(protect(vm.name()).option("pool", pool).to(storage.describeCovering(one)));
     }
     fixes.add(
         protect(vm.name()).list("exclude", devices).to(one ? "Leave it out" : "Leave them out"));
@@ -348,10 +344,7 @@ final class VmChecks {
             .add(
                 FindingCode.DISK_UNCOVERED,
                 ScheduleSubject.vm(vm.name()),
-                direct
-                    ? "its backups lack the " + named
-                    : "its snapshots and their copies lack the %s, which %s in no pool"
-                        .formatted(named, one ? "is" : "are"),
+                storage.describeUncovered(named, one),
                 fixes.getFirst())
             .asConsequence();
     finding.covering(Step.UNCOVERED_DISK);

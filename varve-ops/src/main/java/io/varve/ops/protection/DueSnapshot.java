@@ -4,9 +4,7 @@ package io.varve.ops.protection;
 import io.varve.engine.model.EventSubject;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.DiskPlacement;
 import io.varve.ops.OperationContext;
 import io.varve.ops.RunLog;
 import io.varve.ops.copy.DirectUpkeep;
@@ -17,6 +15,7 @@ import io.varve.ops.sharing.SharedUpkeep;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -67,13 +66,9 @@ final class DueSnapshot {
         throw ProtectionPlan.failure(failure.message(), failure.cure());
       }
     }
-    if (context.internals().mirrors().placement(name) == DiskPlacement.MIRRORED) {
-      // Excluding a disk, or including it again, makes no scheduled snapshot due.
-      VmView vm = context.internals().rollbacks().inspect(name);
-      VmSnapshotView newest = vm.snapshots().isEmpty() ? null : vm.snapshots().getLast();
-      if (newest != null && !(newest.excluded().isEmpty() && newest.detached().isEmpty())) {
-        return DiskRemoval.takeSnapshot(context, vm, "disks");
-      }
+    Optional<VmView> changed = context.storage(name).ifDisksChanged();
+    if (changed.isPresent()) {
+      return DiskRemoval.takeSnapshot(context, changed.get(), "disks");
     }
     return events.isEmpty()
         ? NONE_DUE

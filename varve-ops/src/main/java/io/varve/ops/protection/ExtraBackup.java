@@ -30,7 +30,6 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.replica.Destination;
-import io.varve.engine.view.DiskPlacement;
 import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
@@ -39,7 +38,6 @@ import io.varve.ops.Problems;
 import io.varve.ops.RunLog;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.CopyHandlers;
-import io.varve.ops.copy.DirectUpkeep;
 import io.varve.ops.copy.TransferResults;
 import io.varve.ops.health.CommandFailures;
 import io.varve.ops.hook.Failure;
@@ -225,20 +223,8 @@ final class ExtraBackup {
         context.internals().vmDirectory().destinations(vm).stream()
             .map(Destinations::parse)
             .toList();
-    if (!values(policy, ProtectionSetting.DIRECT).isEmpty()) {
-      throw DirectUpkeep.unreachable(vm, all);
-    }
-    snapshot(vm, !values(policy, ProtectionSetting.QUIESCE).isEmpty());
-    if (all.isEmpty() && context.internals().mirrors().placement(vm) == DiskPlacement.MIRRORED) {
-      // Its mirrors are its backup.
-      return;
-    }
-    throw ProtectionPlan.failure(
-        "it got only a snapshot on this host, because "
-            + (all.isEmpty() ? "it has no destination" : "none of its destinations is connected"),
-        all.isEmpty()
-            ? "Add one: varve vm protect --all --to repo::NAME"
-            : "Connect and mount a drive.");
+    boolean quiesce = !values(policy, ProtectionSetting.QUIESCE).isEmpty();
+    context.storage(vm).backUpWithout(all, () -> snapshot(vm, quiesce));
   }
 
   /// A transfer takes a snapshot if the VM has changed, and reports to the run.

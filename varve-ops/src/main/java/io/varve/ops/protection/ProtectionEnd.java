@@ -94,13 +94,8 @@ final class ProtectionEnd {
             }
             return "the domain has no bitmap or checkpoint of Varve";
           });
-      plan.notes.add(
-          (mirrors.placement(vm).hasLocalStates()
-                  ? "its mirrors stay; to delete only them"
-                  : "it stays registered; to end only that")
-              + ": varve vm delete "
-              + vm);
     }
+    context.storage(vm).describeRemains().ifPresent(plan.notes::add);
     noteWhatRemains(plan, varve, view);
     return plan;
   }

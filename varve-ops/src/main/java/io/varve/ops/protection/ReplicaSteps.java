@@ -17,12 +17,10 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.text.TimeSpan;
-import io.varve.engine.view.DirectVms;
-import io.varve.engine.view.DiskPlacement;
-import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.StorageDriver;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.copy.LocalDrive;
@@ -206,25 +204,9 @@ record ReplicaSteps(
     // First, so that status reports an interrupted transfer, and upkeep completes it.
     Copies copies = context.varve().copies();
     boolean added = copies.follow(what, to, true);
-    // The transfer would repeat a read that has just failed.
-    DiskPlacement placement = context.internals().mirrors().placement(plan.vm());
-    boolean direct = !placement.hasLocalStates();
-    if (direct
-        && plan.hasFailed(ProtectionPart.SNAPSHOT)
-        && context
-            .internals()
-            .directVms()
-            .last(plan.vm(), to)
-            .filter(DirectVms.Backup::current)
-            .isEmpty()
-        && !isAway(Destinations.parse(to))) {
-      throw ProtectionPlan.failure(to + " has no current backup", "Upkeep tries again.");
-    }
-    if (placement == DiskPlacement.MIRRORED
-        && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
-      throw ProtectionPlan.failure(
-          "there is no snapshot to send to " + to, "Upkeep sends the first one.");
-    }
+    StorageDriver storage = context.storage(plan.vm());
+    storage.requireSendable(
+        to, plan.hasFailed(ProtectionPart.SNAPSHOT) && !isAway(Destinations.parse(to)));
     if (added) {
       for (String disk : copies.disks(what)) {
         copies.failed(DiskAddress.parseDisk(disk), to, "the first transfer has not finished");
@@ -234,7 +216,7 @@ record ReplicaSteps(
         CopyHandlers.send(
             new SendDisks(what, to, true, true, null, false, false),
             RepositoryTarget.Options.MANUAL,
-            direct ? Copies.Snapshotting.UNLESS_SCHEDULED : Copies.Snapshotting.NEVER,
+            storage.firstTransfer(),
             context);
     result.copies().forEach(each -> plan.notes.addAll(each.warnings()));
     if (!result.failed().isEmpty()) {
@@ -251,6 +233,6 @@ record ReplicaSteps(
     }
     long bytes = result.copies().stream().mapToLong(Transfer::sentBytes).sum();
     return "%s has @%s".formatted(to, result.copies().getFirst().snapshot())
-        + (direct && bytes == 0 ? "" : "; %s sent".formatted(ByteSize.human(bytes)));
+        + storage.describeSent(bytes);
   }
 }

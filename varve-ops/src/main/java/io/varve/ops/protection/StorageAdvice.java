@@ -8,10 +8,10 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
-import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Internals;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
+import io.varve.ops.StorageDriver;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.sharing.OwnerHosts;
@@ -65,9 +65,9 @@ final class StorageAdvice {
   static void warnOfMirrorsElsewhere(
       OperationContext context, List<ProtectionReport> vms, String pool) {
     for (ProtectionReport each : vms) {
-      if (each.ok()
-          && context.internals().mirrors().placement(each.vm()) == DiskPlacement.MIRRORED) {
-        List<String> pools = context.internals().poolsOfVm(each.vm());
+      if (each.ok()) {
+        StorageDriver storage = context.storage(each.vm());
+        List<String> pools = storage.mirrors().isEmpty() ? List.of() : storage.pools();
         if (!pools.isEmpty() && !pools.contains(pool)) {
           context.warn(
               "the mirrors of %1$s stay in pool %2$s; to move them: varve vm move %1$s --pool %3$s"

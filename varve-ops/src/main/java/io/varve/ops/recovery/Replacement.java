@@ -29,14 +29,6 @@ import java.util.stream.Stream;
 public final class Replacement {
   private Replacement() {}
 
-  /// True if a restore over the VM writes to images outside the pools. A VM with mirrors whose
-  /// domain is gone continues on those instead, unless the request has `toOriginal`.
-  public static boolean writesImages(String vm, OperationContext context) {
-    DiskPlacement placement = context.internals().mirrors().placement(vm);
-    return placement.isInPlace()
-        && (!placement.hasLocalStates() || context.varve().vms().show(vm).program() != null);
-  }
-
   /// The request with exactly the field that selects its target.
   static RestoreVm resolve(
       RestoreVm request, Destination source, String vm, OperationContext context)
@@ -57,9 +49,7 @@ public final class Replacement {
     boolean images;
     if (context.internals().vmDirectory().guest(vm).isPresent()
         || request.pool() == null && context.internals().vmDirectory().find(vm).isPresent()) {
-      images =
-          context.internals().mirrors().placement(vm).isInPlace()
-              && (request.toOriginal() || writesImages(vm, context));
+      images = context.storage(vm).restoresImages(request.toOriginal());
     } else {
       boolean direct = source.isRepository() && wasDirect(request, source, vm, context);
       images = direct || request.toOriginal();

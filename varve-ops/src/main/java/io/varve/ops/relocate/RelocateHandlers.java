@@ -9,7 +9,6 @@ import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.RelocatedDisk;
 import io.varve.api.relocate.RelocationReport;
 import io.varve.api.vm.ExcludedDisk;
-import io.varve.backup.ChunkCache;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Relocations;
 import io.varve.engine.model.Relocation;
@@ -19,6 +18,7 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.StorageDriver;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
@@ -29,6 +29,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// The handlers of [RelocateOperations].
@@ -72,13 +73,10 @@ public final class RelocateHandlers {
           context);
       pool.create(context);
     }
-    String inPlace = vmInPlace(address, context);
-    boolean hadMirrors =
-        inPlace != null && context.internals().mirrors().placement(inPlace).hasLocalStates();
-    List<String> mirrors =
-        inPlace == null || !hadMirrors
-            ? List.of()
-            : context.internals().vmDirectory().find(inPlace).orElseThrow().disks();
+
+    Optional<StorageDriver> former =
+        Optional.ofNullable(vmInPlace(address, context)).map(context::storage);
+    List<String> mirrors = former.map(StorageDriver::mirrors).orElse(List.of());
     Relocation adopted = context.varve().relocations().adopt(spec);
     if (adopted.done()) {
       // Those of a VM that had mirrors stay excluded.
@@ -88,10 +86,8 @@ public final class RelocateHandlers {
           .forEach(disk -> devices.add(disk.device()));
       UncoveredDisks.exclude(context, Objects.requireNonNull(adopted.vm()), devices, false);
     }
-    if (inPlace != null && !hadMirrors) {
-      ChunkCache.delete(
-          context.home(), context.internals().vmDirectory().id(inPlace).orElseThrow());
-      context.replanProtection(inPlace);
+    if (former.isPresent()) {
+      former.get().adopted();
     }
     return report(keepCopies(adopted, mirrors, context));
   }

@@ -191,13 +191,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     if (schedule == null) {
       return null;
     }
-    Keep keep = schedule.history().destKeep();
-    if (keep == null
-        && !schedule.keep().isNone()
-        && !context.internals().mirrors().placement(schedule.subject().name()).hasLocalStates()) {
-      // The backups are its only history.
-      keep = schedule.keep();
-    }
+    Keep keep = context.storage(schedule.subject().name()).retentionOfBackups(schedule);
     return keep == null || !isFollowed(schedule) ? null : keep;
   }
 

@@ -4,7 +4,6 @@ package io.varve.ops.schedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
@@ -22,8 +21,7 @@ public final class MirrorSettings {
     Mirrors mirrors = context.internals().mirrors();
     List<VmDirectory.Listing> mirrored =
         context.internals().vmDirectory().list().stream()
-            .filter(
-                vm -> selected.test(vm) && mirrors.placement(vm.name()) == DiskPlacement.MIRRORED)
+            .filter(vm -> selected.test(vm) && !context.storage(vm.name()).mirrors().isEmpty())
             .toList();
     if (mirrored.isEmpty()) {
       return;

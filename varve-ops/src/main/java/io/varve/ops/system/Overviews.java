@@ -52,7 +52,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -257,11 +256,11 @@ public final class Overviews {
         addresses,
         usable.size(),
         disks.stream().mapToInt(DiskView::depth).max().orElse(0),
-        directBackup(vm.name(), replica)
-            .orElse(
-                newest == null
-                    ? null
-                    : snapshot(newest.name(), newest.created(), newest.reached())),
+        context
+            .storage(vm.name())
+            .newest(newest, replica == null ? null : replica.to())
+            .map(state -> snapshot(state.name(), state.created(), state.consistency()))
+            .orElse(null),
         replica,
         held(addresses),
         Stream.concat(Stream.of(vm.problem()), disks.stream().map(DiskView::problem))
@@ -301,17 +300,6 @@ public final class Overviews {
         null,
         null,
         disk.id());
-  }
-
-  /// A VM with direct backups is reverted to those.
-  private Optional<NewestSnapshot> directBackup(String vm, @Nullable NewestReplica replica) {
-    return replica != null && !context.internals().mirrors().placement(vm).hasLocalStates()
-        ? context
-            .internals()
-            .directVms()
-            .last(vm, replica.to())
-            .map(backup -> snapshot(backup.name(), backup.taken(), null))
-        : Optional.empty();
   }
 
   private NewestSnapshot snapshot(String name, Instant created, @Nullable Consistency consistency) {

@@ -21,7 +21,6 @@ import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.text.Names;
-import io.varve.engine.view.DiskPlacement;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.SnapshotCoverage;
 import io.varve.engine.view.VmDirectory;
@@ -187,14 +186,16 @@ final class DomainAdoptions {
     VmView vm = context.internals().rollbacks().inspect(name);
     vm.disks().forEach(disk -> devices.add(disk.device()));
     vm.excluded().forEach(disk -> devices.add(disk.device()));
-    DiskPlacement placement = context.internals().mirrors().placement(name);
+
     if (!VmAddresses.isLibvirt(vm.address())
         || vm.status() == VmStatus.UNREACHABLE
-        || placement == DiskPlacement.MIRRORED) {
+        || !context.storage(name).isAdoptedOnDemand()) {
       return name;
     }
     String pool =
-        placement.isInPlace() ? null : VmResults.pools(vm).stream().findFirst().orElse(null);
+        context.internals().mirrors().placement(name).isInPlace()
+            ? null
+            : VmResults.pools(vm).stream().findFirst().orElse(null);
     if (pool != null
         && context.internals().poolsWithoutSpace().stream()
             .noneMatch(each -> each.name().equals(pool) && AdoptionPool.canAdopt(each))) {
@@ -311,12 +312,7 @@ final class DomainAdoptions {
   private Stream<DomainAdoption> pending() {
     return steps.stream()
         .map(Step::preview)
-        .filter(each ->
-            context.internals().poolsOfVm(each.vm()).isEmpty() || hasBackupsOnly(each.vm()));
-  }
-
-  private boolean hasBackupsOnly(String vm) {
-    return !context.internals().mirrors().placement(vm).hasLocalStates();
+        .filter(each -> context.storage(each.vm()).pools().isEmpty());
   }
 
   /// Refuses a name that a new snapshot could not have after the adoptions.
@@ -353,8 +349,7 @@ final class DomainAdoptions {
       if (snapshot != null
           && !original.report().disks().stream()
               .allMatch(disk -> disk.snapshots().contains(snapshot))
-          && !(hasBackupsOnly(original.vm())
-              && StateFetch.find(context, original.vm(), snapshot) != null)) {
+          && !context.storage(original.vm()).survivesAdoption(snapshot)) {
         throw new NotFoundException(
             ProblemCode.SNAPSHOT_NOT_FOUND,
             "domain '%s' has no snapshot '%s'".formatted(original.vm(), snapshot),

@@ -66,7 +66,7 @@ final class VmCloning {
     }
     checkOptions(request, context);
     CloneSeries series = CloneSeries.of(request, context);
-    VmJobs.of(request.vm(), context).requireClonable(request);
+    context.storage(request.vm()).requireClonable(request);
     Seeds seeds = seeds(request, series.all(), context);
     DomainAdoptions adoptions =
         DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);

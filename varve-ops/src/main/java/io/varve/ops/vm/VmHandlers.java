@@ -132,11 +132,10 @@ public final class VmHandlers {
     handlers.add(VmOperations.PREVIEW_FLATTEN, VmFlattenings::preview);
     handlers.add(VmOperations.DELETE, (q, context) -> delete(q, context, listener));
     handlers.add(VmOperations.PREVIEW_DELETE, (q, context) -> VmDeleting.of(q, context).preview());
-    handlers.add(
-        VmOperations.DELETE_SNAPSHOT, (q, context) -> VmJobs.of(q.vm(), context).delete(q));
+    handlers.add(VmOperations.DELETE_SNAPSHOT, (q, context) -> context.storage(q.vm()).delete(q));
     handlers.add(
         VmOperations.PREVIEW_DELETE_SNAPSHOT,
-        (q, context) -> VmJobs.of(q.vm(), context).previewDelete(q));
+        (q, context) -> context.storage(q.vm()).previewDelete(q));
   }
 
   /// Names the VM's pools in the audit record.
@@ -240,16 +239,16 @@ public final class VmHandlers {
         context,
         List.of(request.vm()),
         request.name(),
-        () -> VmJobs.of(request.vm(), context).snapshot(request, spec, remark));
+        () -> context.storage(request.vm()).snapshot(request, spec, remark));
   }
 
   static VmRevertPreview previewRevert(RevertVm request, OperationContext context)
       throws IOException {
-    return VmJobs.of(request.vm(), context).previewRevert(request);
+    return context.storage(request.vm()).previewRevert(request);
   }
 
   static RevertedVm revert(RevertVm request, OperationContext context) throws IOException {
-    return VmJobs.of(request.vm(), context).revert(request);
+    return context.storage(request.vm()).revert(request);
   }
 
   static Vm start(VmRequest request, OperationContext context) {
