@@ -11,7 +11,6 @@ import io.varve.ops.policy.Policy;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
 import io.varve.ops.pool.RecordsPool;
-import io.varve.ops.relocate.RelocateHandlers;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
@@ -54,28 +53,23 @@ final class HostRuleEdit {
           "write: `keep` 7d for a week of daily snapshots");
     }
     RequestSettings.requireEffect(given, policy);
-    if (policy.get(Setting.DIRECT) && checksDestinations) {
-      DirectSteps.requireRepositories(policy.values(Setting.TO), null);
+    PlacementSteps placement = PlacementSteps.of(policy, context);
+    if (checksDestinations) {
+      placement.requireDestinations(policy.values(Setting.TO), null);
     }
     List<String> except =
         request.except().isEmpty() && !request.unset().contains(EXCEPT)
             ? stored.except()
             : request.except();
     String pool = request.pool() == null ? stored.pool() : request.pool();
-    if (request.pool() == null
-        && pool != null
-        && !policy.get(Setting.DIRECT)
-        && RecordsPool.isHidden(pool, context)) {
+    if (request.pool() == null && pool != null && !placement.canStayIn(pool)) {
       pool = null;
     }
     return RequestSettings.withSettings(
         ProtectHost.of()
             .libvirt(store.libvirt())
             .except(except.equals(List.of(Setting.NONE)) ? List.of() : except)
-            .pool(
-                policy.get(Setting.DIRECT)
-                    ? RecordsPool.choose(pool, context)
-                    : RelocateHandlers.poolOrOnly(pool, context))
+            .pool(placement.choosePool(pool))
             .build(),
         policy.withoutIneffective());
   }

@@ -38,7 +38,6 @@ import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.RuleCoverage;
 import io.varve.ops.policy.Setting;
-import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.relocate.LostPools;
 import io.varve.ops.repository.RepositoryArchive;
 import io.varve.ops.vm.VmAddresses;
@@ -112,9 +111,8 @@ public final class HostRuleRun {
     run.freesMirrors = PolicyChange.freesMirrors(request.direct(), request.freeMirrors());
     Map<String, String> domains = run.domains();
     if (!request.dryRun()) {
-      if (Boolean.TRUE.equals(rule.direct())) {
-        RecordsPool.createIfMissing(Objects.requireNonNull(rule.pool()), context);
-      }
+      PlacementSteps.of(RequestSettings.of(rule), context)
+          .createPool(Objects.requireNonNull(rule.pool()));
       store.store(rule);
       shared.run(false).steps().stream()
           .filter(step -> step.problem() != null)

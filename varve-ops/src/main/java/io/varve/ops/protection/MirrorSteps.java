@@ -36,6 +36,7 @@ import org.jspecify.annotations.Nullable;
 /// @param excluded the devices that have an excluded disk
 record MirrorSteps(
     OperationContext context,
+    PlacementSteps placement,
     String address,
     @Nullable String successorOf,
     Mirrors.Settings settings,
@@ -92,22 +93,18 @@ record MirrorSteps(
       }
     }
     List<VmBackup.Source> sources = mirrors.sources(address);
-    Mirrors.Settings settings = settings(change, before, sources);
-    if (settings.direct()) {
-      List<String> destinations = change.after.values(Setting.TO);
-      // A restored host has no destinations until it takes them over, which the status reports.
-      // A VM with mirrors keeps them until it has a repository.
-      boolean mayLackOne = change.isRestore || (inUpkeep && (before == null || before.direct()));
-      if (!destinations.isEmpty() || !mayLackOne) {
-        DirectSteps.requireRepositories(destinations, before == null ? null : vm);
-      }
-    }
+    PlacementSteps placement = PlacementSteps.of(change.after, context);
+    Mirrors.Settings settings =
+        settings(
+            change,
+            before != null
+                ? before
+                : new Mirrors.Settings(
+                    placement.choosePool(change.mirrorPool()), List.of(), false, false),
+            sources);
+    placement.requireDestinations(change, inUpkeep);
     requireReadable(request, settings, sources);
-    boolean leavesRecords =
-        vm != null
-            && before != null
-            && !settings.direct()
-            && RecordsPool.isHidden(before.pool(), context);
+    boolean leavesRecords = vm != null && before != null && !placement.canStayIn(before.pool());
     if (leavesRecords) {
       settings = settings.withPool(moveRecords(change, Objects.requireNonNull(vm)));
     }
@@ -132,7 +129,7 @@ record MirrorSteps(
     }
     List<String> excluded =
         sources.stream().filter(settings::excludes).map(VmBackup.Source::device).toList();
-    return new MirrorSteps(context, address, successorOf, settings, excluded, preview);
+    return new MirrorSteps(context, placement, address, successorOf, settings, excluded, preview);
   }
 
   /// Mirrors need a pool that can have disks. Moving the empty records there changes nothing else.
@@ -161,17 +158,7 @@ record MirrorSteps(
   }
 
   private static Mirrors.Settings settings(
-      PolicyChange change, Mirrors.@Nullable Settings stored, List<VmBackup.Source> sources) {
-    Mirrors.Settings before =
-        stored != null
-            ? stored
-            : new Mirrors.Settings(
-                change.after.get(Setting.DIRECT)
-                    ? RecordsPool.choose(change.mirrorPool(), change.context)
-                    : RelocateHandlers.poolOrOnly(change.mirrorPool(), change.context),
-                List.of(),
-                false,
-                false);
+      PolicyChange change, Mirrors.Settings before, List<VmBackup.Source> sources) {
     Exclusions requested = change.exclusions();
     List<Mirrors.Exclusion> exclude =
         new ArrayList<>(requested.replace() ? List.of() : before.boundTo(sources).exclude());
@@ -303,14 +290,12 @@ record MirrorSteps(
   }
 
   void add(ProtectionPlan plan) {
-    String text = settings.direct() ? describeDirect() : describe();
+    String text = placement.describeDisks(preview);
     plan.require(
         ProtectionPart.DISKS,
         text,
         () -> {
-          if (settings.direct()) {
-            RecordsPool.createIfMissing(settings.pool(), context);
-          }
+          placement.createPool(settings.pool());
           context.internals().mirrors().enable(address, successorOf, settings, false);
 
           return text;
@@ -353,55 +338,11 @@ record MirrorSteps(
               .formatted(ByteSize.human(tracked)));
     }
     if (settings.plain()) {
-      plan.notes.add(
-          settings.direct()
-              ? "encrypted disks are backed up decrypted, under the repository's password; the"
-                  + " scratch files of a read are not encrypted"
-              : "the mirrors of encrypted disks are not encrypted, nor are the scratch files of a"
-                  + " read");
+      plan.notes.add(placement.describePlain());
     }
   }
 
-  private boolean isDiskless() {
+  static boolean isDiskless(Mirrors.Plan preview) {
     return preview.disks().getFirst().device().equals(VmBackup.NO_DISK);
-  }
-
-  private String describe() {
-    return (isDiskless()
-            ? "none, so only its definition and firmware state are saved; mirror "
-            : "leave in place; mirror ")
-        + preview.disks().stream()
-            .map(disk -> disk.device() + " as " + disk.mirror())
-            .collect(Collectors.joining(", "))
-        + size();
-  }
-
-  private String describeDirect() {
-    return (isDiskless()
-        ? "none, so only its definition and firmware state are saved"
-        : preview.disks().stream()
-            .map(Mirrors.Disk::device)
-            .collect(
-                Collectors.joining(", ", "leave in place; back up ", " without a local copy")));
-  }
-
-  private String size() {
-    Mirrors.Space space = preview.space();
-    if (space == null) {
-      return "";
-    }
-    List<String> parts = new ArrayList<>();
-    if (space.bytes() > 0 || space.unknown().isEmpty()) {
-      parts.add("about %s, including base images".formatted(ByteSize.human(space.bytes())));
-    }
-    for (Mirrors.Disk disk : preview.disks()) {
-      if (space.unknown().contains(disk.device())) {
-        parts.add(
-            disk.size() == 0
-                ? "an unknown amount for " + disk.device()
-                : "up to %s for %s".formatted(ByteSize.human(disk.size()), disk.device()));
-      }
-    }
-    return "; needs " + String.join(", and ", parts);
   }
 }

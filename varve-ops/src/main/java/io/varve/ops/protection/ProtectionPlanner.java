@@ -8,15 +8,12 @@ import io.varve.api.relocate.AdoptVm;
 import io.varve.api.relocate.RelocatedDisk;
 import io.varve.api.relocate.RelocationReport;
 import io.varve.api.schedule.SetSchedule;
-import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
-import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmCloneChange;
@@ -38,7 +35,6 @@ import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.ScheduleHandlers;
-import io.varve.ops.scrub.ScrubHandlers;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.util.LinkedHashSet;
@@ -56,8 +52,6 @@ final class ProtectionPlanner {
   static final String NO_TIMER =
       "no systemd timer serves this Varve home directory: run 'varve upkeep' every 15 minutes"
           + " from cron";
-
-  private static final String SCRUB_INTERVAL = "30d";
 
   private final ProtectVm request;
   private final Exclusions exclusions;
@@ -225,8 +219,8 @@ final class ProtectionPlanner {
     }
   }
 
-  private boolean isDirect() {
-    return change.after.get(Setting.DIRECT);
+  private PlacementSteps placement() {
+    return PlacementSteps.of(change.after, context);
   }
 
   /// Adds the steps that follow those for the disks.
@@ -257,20 +251,16 @@ final class ProtectionPlanner {
     HistorySteps.Division division =
         changesHistory(current)
             ? history.divide(
-                keep,
-                change.after.get(Setting.DEST_KEEP).orElse(null),
-                isDirect() ? null : budget.get())
+                keep, change.after.get(Setting.DEST_KEEP).orElse(null), placement().budget(budget))
             : new HistorySteps.Division(current.history(), null);
     Schedule after = schedule(plan, current, keep, division);
-    history.addEffects(current, isDirect() ? DirectSteps.withRetentionOfBackups(after) : after);
-    if (!isDirect()) {
-      scrub(plan, destinations);
-    }
+    history.addEffects(current, placement().withEffectiveRetention(after));
+    placement().addScrubs(plan, pools(), destinations);
     transfers(plan, replicas, destinations);
     history.add(keep, division);
     history.noteFormerDestinations(current);
-    if (isDirect() && !inUpkeep && current.mirrors() != null) {
-      new MirrorRemoval(context, plan, destinations).add(change.freesMirrors);
+    if (!inUpkeep) {
+      placement().addCleanUp(plan, change);
     }
     bootTests.add(current.bootTest(), excluded);
     return plan;
@@ -283,34 +273,12 @@ final class ProtectionPlanner {
       return;
     }
     timer(plan, context);
-    if (!isDirect()) {
-      plan.attempt(
-          ProtectionPart.SNAPSHOT,
-          "take a snapshot if one is due",
-          () -> DueSnapshot.take(context, plan.vm(), pools().getFirst()));
-    } else if (!destinations.isEmpty()) {
-      plan.attempt(
-          ProtectionPart.SNAPSHOT,
-          "back it up if that is due",
-          () -> {
-            destinations.forEach(to ->
-                context.varve().copies().follow(ProtectionRecords.subject(plan.vm()), to, true));
-            return DueSnapshot.take(context, plan.vm(), pools().getFirst());
-          });
-    }
-    ProtectionRecords current = change.now.records();
-    if (!isDirect()) {
-      forecast.snapshot(plan, current.schedule() == null);
-    }
-    replicas.add(destinations, current.to(), to -> forecast.transfer(plan, to));
+    placement().addDueState(plan, change, pools().getFirst(), forecast);
+    replicas.add(destinations, change.now.records().to(), to -> forecast.transfer(plan, to));
     StorageAdvice.noteRedundancy(
         plan,
-        new CopyPlacement(context)
-            .of(
-                sources.isEmpty() ? disks : sources.keySet(),
-                sources,
-                isDirect(),
-                _ -> destinations));
+        placement()
+            .redundancy(sources.isEmpty() ? disks : sources.keySet(), sources, destinations));
   }
 
   /// A request for something else is not refused because of a rule that is already in force.
@@ -503,14 +471,12 @@ final class ProtectionPlanner {
     Schedule after =
         ScheduleHandlers.merged(set, ScheduleSubject.vm(plan.vm()), before).withHistory(history);
     Long fitting = division.shortenedTo();
+    String when =
+        "every " + after.every().words() + (after.at() == null ? "" : " at " + after.at());
     String text =
-        "a %s every %s%s%s; keep %s"
-                .formatted(
-                    isDirect() ? "backup" : after.quiesce() ? "quiesced snapshot" : "snapshot",
-                    after.every().words(),
-                    after.at() == null ? "" : " at " + after.at(),
-                    isDirect() && after.quiesce() ? ", quiesced if the guest has an agent" : "",
-                    keep.words())
+        placement().describeSchedule(when, after.quiesce())
+            + "; keep "
+            + keep.words()
             + (fitting == null ? "" : ", of which the VM keeps the newest " + fitting);
     plan.require(
         ProtectionPart.SCHEDULE,
@@ -522,29 +488,6 @@ final class ProtectionPlanner {
           return text;
         });
     return after;
-  }
-
-  /// Covers the destinations on this host too. A backup host has its own scrub.
-  private void scrub(ProtectionPlan plan, List<String> destinations) {
-    for (PoolView view : Internals.of(varve).poolsWithoutSpace()) {
-      String pool = view.name();
-      if (view.kind() != PoolKind.VIRTUAL
-          || view.problem() != null
-          || !(pools().contains(pool) || destinations.contains(pool))) {
-        continue;
-      }
-      if (Internals.of(varve).integrity().status(pool).schedule() == null) {
-        String text = "verify the checksums of pool %s every %s".formatted(pool, SCRUB_INTERVAL);
-        plan.attempt(
-            ProtectionPart.SCRUB,
-            text,
-            () -> {
-              ScrubHandlers.schedule(
-                  new SetScrubSchedule(pool, SCRUB_INTERVAL, null, false), context);
-              return text;
-            });
-      }
-    }
   }
 
   static void timer(ProtectionPlan plan, OperationContext context) throws IOException {
