@@ -167,6 +167,43 @@ class LayeringTest {
         .containsOnly("io.varve.ops.health");
   }
 
+  /// Other classes use `StorageDriver` or `InPlaceDriver`.
+  @Test
+  void fewClassesAskWhetherAVmIsDirect() {
+    assertThat(
+            Stream.concat(
+                    product
+                        .get("io.varve.engine.view.DiskPlacement")
+                        .getField("DIRECT")
+                        .getAccessesToSelf()
+                        .stream(),
+                    product
+                        .get("io.varve.engine.view.Mirrors$Settings")
+                        .getMethod("direct")
+                        .getAccessesToSelf()
+                        .stream())
+                .map(access -> access.getOriginOwner().getName().replaceAll(".*[.]|[$].*", "")))
+        .containsOnly(
+            // These choose an implementation.
+            "DiskPlacement",
+            "InPlaceDriver",
+            "StorageDrivers",
+            "OriginalImages",
+            "RepositoryArchive",
+            "Replacement",
+            // These work only for such VMs.
+            "DirectSession",
+            "DirectTransfers",
+            "DirectChecks",
+            // These schedule their backups and boot tests.
+            "UpkeepRun",
+            "VerificationsImpl",
+            // These store or report the setting.
+            "VmConnection",
+            "Setting",
+            "VmResults");
+  }
+
   @Test
   void onlyTheWiringUsesTheComponents() {
     check(
