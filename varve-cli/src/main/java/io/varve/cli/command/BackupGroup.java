@@ -21,6 +21,7 @@ import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.text.Count;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.run.RunText;
 import java.io.IOException;
 import java.time.Instant;
@@ -166,7 +167,10 @@ final class BackupGroup {
       report(
           session,
           result.failed().stream()
-              .map(each -> "%s: %s. %s".formatted(each.disk(), each.reason(), each.cure()).strip())
+              .map(each ->
+                  "%s: %s. %s"
+                      .formatted(RecordsPool.display(each.disk()), each.reason(), each.cure())
+                      .strip())
               .toList());
     }
   }

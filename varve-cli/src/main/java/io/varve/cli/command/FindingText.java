@@ -6,6 +6,7 @@ import io.varve.api.system.SubjectKind;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.Enums;
 import io.varve.ops.Problems;
+import io.varve.ops.pool.RecordsPool;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -19,7 +20,11 @@ final class FindingText {
     List<String> lines = new ArrayList<>();
     lines.add(
         "%s %s%s: %s"
-            .formatted(item.urgent() ? "!" : "note:", kind, item.subject(), item.message()));
+            .formatted(
+                item.urgent() ? "!" : "note:",
+                kind,
+                RecordsPool.display(item.subject()),
+                item.message()));
     List<String> vms = vms(item);
     boolean ofVm = item.subjectKind() == SubjectKind.VM;
     if ((item.urgent() || ofVm) && vms.size() > (kind.isEmpty() ? 0 : 1)) {

@@ -23,6 +23,7 @@ import io.varve.ops.CopyKind;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.TransferResults;
 import io.varve.ops.peer.Destinations;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.sharing.Router;
 import io.varve.server.cluster.CommandMembership;
 import java.time.Instant;
@@ -143,14 +144,17 @@ final class ReplicaGroup {
                   what(), to, follow, none, memory, session.terminal().tty().err(), takeOver));
       List<String> lines = new ArrayList<>();
       for (Transfer transfer : result.copies()) {
-        lines.add(transfer.disk() + ": " + TransferResults.describe(transfer, session::size));
+        lines.add(
+            RecordsPool.display(transfer.disk())
+                + ": "
+                + TransferResults.describe(transfer, session::size));
         transfer.warnings().forEach(warning -> lines.add("  note: " + warning));
         if (!transfer.omitted().isEmpty()) {
           lines.add("  note: " + omitted(transfer.omitted()));
         }
       }
       for (FailedTransfer failure : result.failed()) {
-        lines.add("! %s: %s".formatted(failure.disk(), failure.reason()));
+        lines.add("! %s: %s".formatted(RecordsPool.display(failure.disk()), failure.reason()));
         if (!failure.cure().isEmpty()) {
           lines.add("  cure: " + Problems.cure(failure.cure()));
         }
@@ -298,28 +302,26 @@ final class ReplicaGroup {
       for (Replica copy : list.copies()) {
         // Scripts were promised the time of the last update in this column.
         Instant time = session.script() ? copy.last() : copy.baseCreated();
+        String disk = session.script() ? copy.disk() : RecordsPool.display(copy.disk());
         table.row(
-            session.script() ? copy.disk() : DirectRecordNames.display(copy.disk()),
+            disk,
             copy.to(),
             copy.base() == null ? "-" : "@" + copy.base(),
             time == null ? "-" : session.time(time),
             copy.behind(),
             copy.follows() ? "yes" : "no");
         if (copy.problem() != null) {
-          problems.add("! %s to %s: %s".formatted(copy.disk(), copy.to(), copy.problem()));
+          problems.add("! %s to %s: %s".formatted(disk, copy.to(), copy.problem()));
         }
         if (copy.away()) {
-          problems.add("note: %s to %s: the destination is away".formatted(copy.disk(), copy.to()));
+          problems.add("note: %s to %s: the destination is away".formatted(disk, copy.to()));
         }
         if (copy.followedElsewhere()) {
           problems.add(
-              "note: %s: %s"
-                  .formatted(
-                      copy.disk(), TransferResults.followedElsewhere(copy.disk(), copy.to())));
+              "note: %s: %s".formatted(disk, TransferResults.followedElsewhere(disk, copy.to())));
         }
         if (!copy.omitted().isEmpty()) {
-          problems.add(
-              "note: %s to %s: %s".formatted(copy.disk(), copy.to(), omitted(copy.omitted())));
+          problems.add("note: %s to %s: %s".formatted(disk, copy.to(), omitted(copy.omitted())));
         }
       }
       for (UnreadablePool pool : list.unreadablePools()) {

@@ -6,6 +6,7 @@ import io.varve.api.copy.ReplicaComparison;
 import io.varve.api.copy.ReplicaComparisons;
 import io.varve.api.copy.VerifyReplicas;
 import io.varve.ops.CopyKind;
+import io.varve.ops.pool.RecordsPool;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -50,7 +51,8 @@ final class ReplicaVerify extends Action {
         session.call(CopyOperations.VERIFY, new VerifyReplicas(what, to, all));
     List<String> lines = new ArrayList<>();
     for (ReplicaComparison each : result.comparisons()) {
-      String subject = each.disk() + (each.snapshot() == null ? "" : "@" + each.snapshot());
+      String subject =
+          RecordsPool.display(each.disk()) + (each.snapshot() == null ? "" : "@" + each.snapshot());
       String copy = CopyKind.at(Objects.toString(each.to(), "")).noun();
       if (each.problem() != null) {
         lines.add(

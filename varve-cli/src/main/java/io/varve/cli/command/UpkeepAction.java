@@ -11,6 +11,7 @@ import io.varve.api.schedule.UpkeepReport;
 import io.varve.cli.text.ClosedOutputException;
 import io.varve.engine.text.Count;
 import io.varve.ops.Problems;
+import io.varve.ops.pool.RecordsPool;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -87,9 +88,7 @@ final class UpkeepAction extends Action {
   private static void print(Session session, UpkeepEvent event) {
     if (event.kind() != UpkeepEventKind.UNCHANGED) {
       boolean bad = event.kind() == UpkeepEventKind.FAILED || event.kind() == UpkeepEventKind.FULL;
-      line(
-          session,
-          (bad ? "! " : "") + DirectRecordNames.display(event.subject()) + ": " + event.text());
+      line(session, (bad ? "! " : "") + RecordsPool.display(event.subject()) + ": " + event.text());
       if (event.cure() != null) {
         line(session, "  cure: " + Problems.cure(event.cure()));
       }

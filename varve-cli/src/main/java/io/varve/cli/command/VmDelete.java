@@ -18,6 +18,7 @@ import io.varve.api.vm.VmRequest;
 import io.varve.cli.UsageException;
 import io.varve.engine.text.Count;
 import io.varve.engine.text.TimeSpan;
+import io.varve.ops.pool.RecordsPool;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -299,8 +300,8 @@ final class VmDelete extends Action {
     return preview.snapshot() == null
         && preview.mirrored() != null
         && preview.previews().stream()
-            .allMatch(each ->
-                DirectRecordNames.isOne(each.disk()) && each.preview().snapshots().isEmpty());
+            .allMatch(
+                each -> RecordsPool.contains(each.disk()) && each.preview().snapshots().isEmpty());
   }
 
   private static String recoverable(VmDeletionPreview preview) {
@@ -318,7 +319,7 @@ final class VmDelete extends Action {
     boolean unregistered =
         deletion.mirrored() != null
             && deletion.report().deletions().stream()
-                .allMatch(each -> DirectRecordNames.isOne(each.deleted()));
+                .allMatch(each -> RecordsPool.contains(each.deleted()));
     List<String> lines =
         new ArrayList<>(unregistered && deletion.report().failure() == null ? List.of() : report);
     if (deletion.snapshot() == null) {

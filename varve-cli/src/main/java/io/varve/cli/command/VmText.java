@@ -183,8 +183,12 @@ final class VmText {
   static Table disks(Vm vm) {
     Table table = new Table(Column.left("DEVICE"), Column.left("DISK"), Column.left("FILE"));
     for (VmDisk disk : vm.disks()) {
-      table.row(
-          or(disk.device(), "-"), vm.direct() == null ? or(disk.disk(), "-") : "-", disk.file());
+      if (vm.direct() == null) {
+        table.row(or(disk.device(), "-"), or(disk.disk(), "-"), disk.file());
+      } else if (disk.device() != null) {
+        // Without a domain, the only file is that of the record.
+        table.row(disk.device(), "-", disk.file());
+      }
     }
     for (ExcludedDisk disk : vm.excluded()) {
       if (vm.disks().stream().noneMatch(listed -> Objects.equals(listed.device(), disk.device()))) {

@@ -32,6 +32,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.copy.DestinationLosses;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.peer.Destinations;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
 import java.io.IOException;
@@ -191,7 +192,8 @@ record DestinationChecks(
               "%s; it affects %s"
                   .formatted(
                       first.message,
-                      Findings.some(same.stream().map(each -> each.subject).toList())),
+                      Findings.some(
+                          same.stream().map(each -> RecordsPool.display(each.subject)).toList())),
               FixCommand.upkeep().to(retry(copy)))
           .from(first.origin)
           .replacing(same);

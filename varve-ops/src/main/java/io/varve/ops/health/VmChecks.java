@@ -21,6 +21,7 @@ import io.varve.ops.StorageDriver;
 import io.varve.ops.io.SystemdUnit;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -173,7 +174,7 @@ final class VmChecks {
                 correction(fault))
             .or(
                 protect(fault.vm())
-                    .option("forgetDisk", fault.target())
+                    .option("forgetDisk", RecordsPool.display(fault.target()))
                     .to("Accept its removal; the disk stays, and its backups can expire"))
             .affecting(List.of(disk.argument()))
             .covering((on, cause) -> cause.step() == Step.REPLICATION && disk.equals(on))

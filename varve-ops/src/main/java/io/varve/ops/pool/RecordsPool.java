@@ -26,6 +26,15 @@ public final class RecordsPool {
     return context.home().resolve(NAME);
   }
 
+  public static boolean contains(String address) {
+    return address.startsWith(NAME + "/");
+  }
+
+  /// An address for people. Commands accept the name of a disk without its pool.
+  public static String display(String address) {
+    return contains(address) ? address.substring(NAME.length() + 1) : address;
+  }
+
   /// The pool for new records. It may not exist yet.
   public static String choose(@Nullable String requested, OperationContext context) {
     List<String> pools =

@@ -12,6 +12,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.policy.ProtectionRecords;
+import io.varve.ops.pool.RecordsPool;
 import io.varve.ops.snapshot.Remarks;
 import java.io.IOException;
 import java.time.ZoneId;
@@ -42,18 +43,25 @@ final class DiskRemoval {
     VmResults.disksInPools(view).forEach(gone::remove);
 
     ProtectionPlan plan = new ProtectionPlan(vm);
-    for (String disk : request.forgetDisk()) {
-      if (!gone.contains(disk)) {
+    for (String name : request.forgetDisk()) {
+      String disk =
+          gone.stream()
+              .filter(each -> each.equals(name) || RecordsPool.display(each).equals(name))
+              .findFirst()
+              .orElse(null);
+      if (disk == null) {
         throw ApiException.usage(
-            "`forgetDisk`: %s is not a disk that has left VM '%s'".formatted(disk, vm),
+            "`forgetDisk`: %s is not a disk that has left VM '%s'".formatted(name, vm),
             gone.isEmpty()
                 ? "if it was just detached, take a snapshot of the VM first; otherwise omit"
                     + " `forgetDisk`"
-                : "name one of: " + String.join(", ", gone));
+                : "name one of: "
+                    + String.join(", ", gone.stream().map(RecordsPool::display).toList()));
       }
       context.concerns(Addresses.pool(disk));
       String text =
-          "continue without %s; the disk stays, and its backups can expire".formatted(disk);
+          "continue without %s; the disk stays, and its backups can expire"
+              .formatted(RecordsPool.display(disk));
       plan.require(
           ProtectionPart.DISKS,
           text,

@@ -222,13 +222,15 @@ record ReplicaSteps(
     if (!result.failed().isEmpty()) {
       FailedTransfer failure = result.failed().getFirst();
       throw ProtectionPlan.failure(
-          "%s to %s: %s".formatted(failure.disk(), to, failure.reason()), failure.cure());
+          "%s to %s: %s".formatted(RecordsPool.display(failure.disk()), to, failure.reason()),
+          failure.cure());
     }
     for (Transfer transfer : result.copies()) {
       if (transfer.problem() != null || transfer.snapshot() == null) {
         String reason =
             Objects.requireNonNullElse(transfer.problem(), "it has no snapshot to send");
-        throw ProtectionPlan.failure("%s to %s: %s".formatted(transfer.disk(), to, reason), "");
+        throw ProtectionPlan.failure(
+            "%s to %s: %s".formatted(RecordsPool.display(transfer.disk()), to, reason), "");
       }
     }
     long bytes = result.copies().stream().mapToLong(Transfer::sentBytes).sum();

@@ -297,6 +297,7 @@ class DirectAdoptionIT {
             "runs",
             "doctor",
             "replica list",
+            "replica send vm:web repo::usb",
             "schedule list",
             "vm revert web@named --restart --dry-run",
             "vm restore repo::usb/web --replace --restart --yes",
@@ -317,6 +318,26 @@ class DirectAdoptionIT {
     assertThat(vms.fails("vm adopt web --pool records")).contains("reserved");
     assertThat(vms.fails("disk create records/lab 1M")).contains("reserved");
     assertThat(vms.fails("vm restore repo::usb/web --as copy --pool records")).contains("reserved");
+  }
+
+  @Test
+  void aDetachedDiskIsNamedWithoutThePoolOfItsRecord() throws IOException {
+    StringBuilder disks = new StringBuilder();
+    for (String device : List.of("vda", "vdb", "vdc")) {
+      disks.append(MirrorBed.disk(vms.image(device + ".raw", "-f raw %s 1M"), device));
+    }
+    vms.define(VirtInstall.BIOS, "web", disks.toString());
+    bed.protectAll();
+    vms.virsh("detach-disk web vdb --config");
+    vms.virsh("detach-disk web vdc --config");
+    vms.ok("backup create vm:web usb");
+
+    assertThat(vms.fails("status")).contains("--forget-disk web-vdb").doesNotContain("records");
+    assertThat(vms.ok("vm protect web --forget-disk web-vdb")).doesNotContain("records");
+    // Programs may have the whole address.
+    vms.ok("vm protect web --forget-disk records/web-vdc");
+    assertThat(vms.ok("replica list -H")).contains("records/web\t");
+    assertThat(bed.host.cli.run("status").out()).doesNotContain("--forget-disk");
   }
 
   @Test

@@ -23,6 +23,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.mirror.InPlaceDriver;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.VmCloneChange;
@@ -324,7 +325,7 @@ final class VmInspector {
         vm,
         Kind.DISK_DETACHED,
         vm.isMirrored()
-            ? "it no longer has the disk whose mirror is " + disk
+            ? "it no longer has " + InPlaceDriver.of(vm).describeDisk(disk)
             : "its definition lacks its disk " + disk + instead,
         vm.isMirrored()
             ? "Attach the disk again, and take a snapshot."

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.machine.RegisteredVm;
@@ -69,6 +70,11 @@ final class DirectDriver implements InPlaceDriver {
             .formatted(vm.name()),
         "Back it up: varve backup create %s REPO. For replicas in a pool, give it mirrors: varve vm protect %1$s --no-direct"
             .formatted(vm.name()));
+  }
+
+  @Override
+  public String describeDisk(String address) {
+    return "the disk " + DiskAddress.parseDisk(address).disk();
   }
 
   @Override

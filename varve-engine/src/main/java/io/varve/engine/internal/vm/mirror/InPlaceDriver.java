@@ -51,6 +51,9 @@ public sealed interface InPlaceDriver permits MirroredDriver, DirectDriver {
   /// @throws RefusedException if the VM cannot have a snapshot in its pool
   void requireSnapshots(RegisteredVm vm);
 
+  /// Names the disk of the VM that has this address in the pool.
+  String describeDisk(String address);
+
   /// Why the VM cannot be in a group snapshot.
   String groupObstacle();
 

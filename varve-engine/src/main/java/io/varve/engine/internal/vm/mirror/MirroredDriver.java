@@ -83,6 +83,11 @@ final class MirroredDriver implements InPlaceDriver {
   }
 
   @Override
+  public String describeDisk(String address) {
+    return "the disk whose mirror is " + address;
+  }
+
+  @Override
   public String groupObstacle() {
     return "its disks are left in place, and only mirrored in a pool";
   }
