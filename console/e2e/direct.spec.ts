@@ -58,9 +58,13 @@ test("the dialog sets up direct backups, which survive a restore, an adoption an
     /quiesce +yes.*bitmaps +yes.*direct +yes/s,
   );
   expect(await site.varve("repo", "list", "--json")).toMatch(/"autoPrune" : true/);
+  expect(await page.locator("body").innerText()).not.toMatch(/records/);
 
   await button(card, "Edit").click();
   await page.getByText("More settings").click();
+  await page.getByLabel("Back up directly").uncheck();
+  await expect(page.getByLabel("Pool for the mirrors")).not.toContainText("records");
+  await page.getByLabel("Back up directly").check();
   await page.getByLabel("Read only the changes").uncheck();
   await plan(page, "directly to repository backup");
   await submit(page);

@@ -5,6 +5,7 @@ import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
+import { diskName } from "../format/place";
 import { typedTime } from "../format/time";
 import { count, size } from "../format/units";
 import { SubjectChoice } from "../settings/SubjectChoice";
@@ -239,7 +240,7 @@ export function BackUpDialog({ repository, ...given }: { repository: string; wha
       text: `Wrote ${count(written, "backup")} to ${repository}; uploaded ${uploaded}.`,
       failed: failed.length > 0,
       warnings: [
-        ...failed.map((each) => `${each.disk}: ${each.reason}. ${each.cure}`),
+        ...failed.map((each) => `${diskName(each.disk)}: ${each.reason}. ${each.cure}`),
         ...warnings,
       ],
       page: repositoryUrl(repository),

@@ -151,11 +151,14 @@ function useMirrorPool(setup: Setup, stored: Settings, target: string, isLocal: 
   // VMs whose disks are in a pool get no mirrors, so the target must be a destination for them.
   const adopted = poolsOf(setup.vms.filter((vm) => !vm.mirrored).flatMap(disksOf));
   const pools = poolOptions(setup.pools, "", true);
+  // The pool of a direct rule may be the hidden one, which cannot have mirrors.
+  const isHidden = stored.direct && !setup.pools.some(({ name }) => name === stored.pool);
   const [chosen, choiceField] = useChoice({
     label: "Pool for the mirrors",
     name: "pool",
     description: "Stores a copy of each disk, from which the destinations are updated.",
-    initial: stored.pool || pools.find(({ value }) => adopted.includes(value))?.value,
+    initial:
+      (!isHidden && stored.pool) || pools.find(({ value }) => adopted.includes(value))?.value,
     options: [
       ...(isLocal ? [{ value: "the target", label: "The one to back up to" }] : []),
       ...pools,

@@ -8,7 +8,7 @@ import type { Schemas } from "../api/client";
 import { repositoryUrl } from "../backup/repositoryDialogs";
 import { findingTitle } from "../format/finding";
 import { problemText } from "../format/message";
-import { place, repositoryOf } from "../format/place";
+import { diskName, place, repositoryOf } from "../format/place";
 import { Brief, Details } from "../ui/Details";
 import { Card, Tag, type Tone } from "../ui/page";
 import { FixButton } from "./FixButton";
@@ -57,7 +57,7 @@ export function Attention({ items }: { items: Item[] }) {
               <li key={`${item.kind} ${item.subject} ${item.message}`}>
                 <div className="grow">
                   <Link className="name" href={subjectUrl(item)}>
-                    {item.subjectKind === "job" ? "Background job" : place(item.subject)}
+                    {item.subjectKind === "job" ? "Background job" : place(diskName(item.subject))}
                   </Link>{" "}
                   <Tag tone={tone}>{findingTitle(item)}</Tag>
                   <div>

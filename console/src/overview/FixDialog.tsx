@@ -6,7 +6,7 @@ import { longFetch } from "../api/operations";
 import { STATIC } from "../api/queries";
 import { transport } from "../api/transport";
 import { message } from "../format/message";
-import { place } from "../format/place";
+import { diskName, place } from "../format/place";
 import { WithheldItems } from "../protection/Withheld";
 import { ActionDialog } from "../ui/ActionDialog";
 import { Brief } from "../ui/Details";
@@ -61,13 +61,16 @@ export function FixDialog({ item, fix, request: { url, method, body } }: Props) 
       (each) => each.code === item.code && each.subject === item.subject,
     );
     return {
-      text: left.length > 0 ? `${item.subject} still needs attention.` : `Fixed ${item.subject}.`,
+      text:
+        left.length > 0
+          ? `${diskName(item.subject)} still needs attention.`
+          : `Fixed ${diskName(item.subject)}.`,
       warnings: [...left.map((each) => each.message), ...remarks, ...warnings],
     };
   }
   return (
     <ActionDialog
-      title={`${restores ? "Restore" : "Fix"} ${place(item.subject)}`}
+      title={`${restores ? "Restore" : "Fix"} ${place(diskName(item.subject))}`}
       submitLabel={restores ? "Restore" : "Run"}
       command={fix.command ?? ""}
       destructive={Boolean(fix.discards)}

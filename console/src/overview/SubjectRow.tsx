@@ -3,6 +3,7 @@ import { Checkbox, Table } from "@mantine/core";
 import { Link } from "wouter";
 import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
+import { diskName } from "../format/place";
 import { interval, ownRetention } from "../format/policy";
 import { BootTestTag } from "../protection/BootTests";
 import { Destinations } from "../protection/Destinations";
@@ -57,7 +58,9 @@ export function SubjectRow({ row, copies, trouble, selected, onSelect }: Props) 
         )}
         {row.excepted && <Tag>left out</Tag>}
         {!trouble && exposure(row) && <Tag tone="warn">{exposure(row)}</Tag>}
-        {kind === "vm" && <div className="muted small wide-only">{row.disks.join(", ")}</div>}
+        {kind === "vm" && (
+          <div className="muted small wide-only">{row.disks.map(diskName).join(", ")}</div>
+        )}
         <div className="narrow-only">
           {state}{" "}
           <span className="muted small">

@@ -7,7 +7,7 @@ import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { vmsQuery } from "../api/queries";
 import { command, option } from "../format/command";
-import { repositoryOf } from "../format/place";
+import { diskName, repositoryOf } from "../format/place";
 import { count, size, stateTime } from "../format/units";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { isRunning } from "../subject/subject";
@@ -64,8 +64,8 @@ export function showPlan(vm: Restored) {
   return (
     <>
       <Note tone="info" title={`${vm.name} continues from ${vm.snapshot}, ${stateTime(vm.taken)}`}>
-        {vm.disks.map(({ disk, sizeBytes }) => `${disk} (${size(sizeBytes)})`).join(", ")}, with{" "}
-        {count(vm.snapshots.length, "snapshot")}.
+        {vm.disks.map(({ disk, sizeBytes }) => `${diskName(disk)} (${size(sizeBytes)})`).join(", ")}
+        , with {count(vm.snapshots.length, "snapshot")}.
       </Note>
       <OriginalImages images={vm.images} />
       <WithheldQuestion vm={vm.name} changes={vm.changes} />
