@@ -2,11 +2,17 @@
 package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.StepHook;
+import io.varve.engine.Varve;
 import io.varve.testkit.Effort;
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -98,6 +104,34 @@ class LibvirtServedIT {
         bed.cli.ok("detach", "web", "--vm", "web");
       }
       assertThat(bed.settings("web")).isEqualTo(settings);
+    }
+  }
+
+  /// The server needs the locks of the disks while QEMU starts, so another command can change them.
+  @Test
+  void doesNotResumeOnADiskThatChangesMeanwhile() throws IOException {
+    try (LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.define("web", "<devices>" + bed.diskXml("web", "vda") + "</devices>");
+      try (TypedServer _ = bed.serve("--group", bed.group())) {
+        attach(bed, "web", "nbd");
+        bed.virsh("start", "web");
+        bed.cli.ok("vm", "snapshot", "web@one", "--memory");
+        bed.cli.ok("vm", "snapshot", "web@two", "--memory");
+        bed.virsh("destroy", "web");
+        bed.cli.ok("vm", "revert", "web@one", "--discard", "--yes");
+        Path home = bed.folder.resolve("home");
+        StepHook revert =
+            (operation, _) -> {
+              if (operation.equals("vm-resume")) {
+                bed.cli.ok("vm", "revert", "web@two", "--discard", "--yes");
+              }
+            };
+        try (Varve varve =
+            Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withSteps(revert))) {
+          assertThatThrownBy(() -> varve.vms().resume("web")).hasMessageContaining("changed while");
+        }
+        assertThat(bed.virsh("domstate", "web")).contains("shut off");
+      }
     }
   }
 

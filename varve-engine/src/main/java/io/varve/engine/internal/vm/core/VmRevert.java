@@ -297,6 +297,7 @@ public final class VmRevert {
               return memory;
             });
     if (unlocked) {
+      context.step("vm-resume", "load");
       loader.load(saved, true);
       releaseIfUnchanged(machine, finder, saved);
     }
