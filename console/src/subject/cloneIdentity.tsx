@@ -104,5 +104,15 @@ export function useCloneIdentity(resumable: boolean) {
   if (resumable && resume) {
     return { body: { resume }, words: ["--resume"], inputs: <>{resumeField}</>, starts: true };
   }
-  return { body, words, inputs: <>{resumeField}{inputs}</>, starts: start };
+  return {
+    body,
+    words,
+    inputs: (
+      <>
+        {resumeField}
+        {inputs}
+      </>
+    ),
+    starts: start,
+  };
 }
