@@ -3,6 +3,7 @@ package io.varve.engine.view;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmResetSpec;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -26,6 +27,11 @@ public interface CloneUpkeep {
   ///
   /// @return the failures, by clone. Such a clone is off or disconnected
   SequencedMap<String, VarveException> resume(List<String> clones);
+
+  /// Like [io.varve.engine.CloneLifecycle#awaitAddresses].
+  ///
+  /// @param resumed its agent answers from the start, so a connected guest needs an address
+  List<String> awaitAddresses(String vm, Duration timeout, boolean resumed);
 
   /// Refuses a libvirt domain whose clones could not resume its present memory.
   ///

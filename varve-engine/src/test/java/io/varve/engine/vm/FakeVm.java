@@ -552,6 +552,12 @@ public final class FakeVm implements AutoCloseable {
     }
 
     @Override
+    public void loadMemoryPaused(SavedMemory memory) throws VmException {
+      loadMemory(memory);
+      suspended = true;
+    }
+
+    @Override
     public void restartOn(List<NewLayer> layers) throws VmException {
       told.add("restart on " + layers.size());
       if (disks.isEmpty()) {

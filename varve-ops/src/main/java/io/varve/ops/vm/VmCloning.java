@@ -202,7 +202,8 @@ final class VmCloning {
     if (patience != null) {
       clones.replaceAll(clone ->
           clone.started()
-              ? await(clone, patience.minusNanos(System.nanoTime() - began), context)
+              ? await(
+                  clone, patience.minusNanos(System.nanoTime() - began), request.resume(), context)
               : clone);
     }
     return new ClonedVms(
@@ -231,11 +232,12 @@ final class VmCloning {
         .toList();
   }
 
-  private static ClonedVm await(ClonedVm clone, Duration timeout, OperationContext context) {
+  private static ClonedVm await(
+      ClonedVm clone, Duration timeout, boolean resumed, OperationContext context) {
     try {
       return clone.withGuest(
           true,
-          context.varve().vms().lifecycle().awaitAddresses(clone.name(), timeout),
+          context.internals().cloneUpkeep().awaitAddresses(clone.name(), timeout, resumed),
           clone.warnings());
     } catch (CancelledException e) {
       throw e;

@@ -94,6 +94,11 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
 
   @Override
   public List<String> awaitAddresses(String vm, Duration timeout) {
+    return awaitAddresses(vm, timeout, false);
+  }
+
+  @Override
+  public List<String> awaitAddresses(String vm, Duration timeout, boolean resumed) {
     return Problems.guard(() -> {
       VmFactory guest = VmConnector.factory(vms.connector().catalog().require(vm).guestAddress());
       long began = System.nanoTime();
@@ -115,15 +120,17 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
           seen = now.addresses();
           seenAt = waited;
         }
+        boolean patienceEnded =
+            firstAnswer != null
+                && !resumed
+                && (late
+                    || waited
+                            .minus(firstAnswer.compareTo(seenAt) > 0 ? firstAnswer : seenAt)
+                            .compareTo(ADDRESS_PATIENCE)
+                        > 0);
         boolean done =
             seen.isEmpty()
-                ? firstAnswer != null
-                    && (late
-                        || !now.connected()
-                        || waited
-                                .minus(firstAnswer.compareTo(seenAt) > 0 ? firstAnswer : seenAt)
-                                .compareTo(ADDRESS_PATIENCE)
-                            > 0)
+                ? patienceEnded || (!now.connected() && (resumed || firstAnswer != null))
                 : late || waited.minus(seenAt).compareTo(settling) >= 0;
         if (done) {
           return seen;
@@ -131,7 +138,8 @@ public record CloneLifecycleImpl(VmsImpl vms) implements CloneLifecycle, CloneUp
         if (late) {
           throw new RefusedException(
               ProblemCode.VM_REFUSED,
-              "VM '%s' has no lease, and no guest agent has answered in time".formatted(vm),
+              "VM '%s' has no lease, and no guest agent has reported an address in time"
+                  .formatted(vm),
               "Look at its console, or wait longer. On a network without libvirt's DHCP, the guest"
                   + " needs qemu-guest-agent.");
         }
