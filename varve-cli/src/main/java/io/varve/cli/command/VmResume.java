@@ -19,8 +19,8 @@ import picocli.CommandLine.Parameters;
           + " and '-incoming defer'. The QEMU version, machine type and devices must match the"
           + " snapshot; differences are reported before anything changes.",
       "",
-      "An unchanged fast clone resumes from its original's memory, as with 'varve vm clone"
-          + " --resume'. With plain QEMU, it must have no network.",
+      "An unchanged fast clone resumes from its original's memory, and gets its own"
+          + " identity. With plain QEMU, it must have no network.",
     },
     footerHeading = "%nExample:%n",
     footer = {
