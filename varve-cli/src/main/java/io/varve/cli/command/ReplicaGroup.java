@@ -318,7 +318,8 @@ final class ReplicaGroup {
         }
         if (copy.followedElsewhere()) {
           problems.add(
-              "note: %s: %s".formatted(disk, TransferResults.followedElsewhere(disk, copy.to())));
+              "note: %s: %s"
+                  .formatted(disk, TransferResults.followedElsewhere(copy.disk(), copy.to())));
         }
         if (!copy.omitted().isEmpty()) {
           problems.add("note: %s to %s: %s".formatted(disk, copy.to(), omitted(copy.omitted())));

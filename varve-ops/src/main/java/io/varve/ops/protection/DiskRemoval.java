@@ -44,12 +44,9 @@ final class DiskRemoval {
 
     ProtectionPlan plan = new ProtectionPlan(vm);
     for (String name : request.forgetDisk()) {
-      String disk =
-          gone.stream()
-              .filter(each -> each.equals(name) || RecordsPool.display(each).equals(name))
-              .findFirst()
-              .orElse(null);
-      if (disk == null) {
+      List<String> named =
+          gone.stream().filter(each -> each.equals(name) || each.endsWith("/" + name)).toList();
+      if (named.size() != 1) {
         throw ApiException.usage(
             "`forgetDisk`: %s is not a disk that has left VM '%s'".formatted(name, vm),
             gone.isEmpty()
@@ -58,6 +55,7 @@ final class DiskRemoval {
                 : "name one of: "
                     + String.join(", ", gone.stream().map(RecordsPool::display).toList()));
       }
+      String disk = named.getFirst();
       context.concerns(Addresses.pool(disk));
       String text =
           "continue without %s; the disk stays, and its backups can expire"
