@@ -6,7 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.tests.vm.TestVm;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -27,9 +30,11 @@ class VmSpaceTest {
     List<String> disks = List.of("root", "logs");
     disks.forEach(disk -> ok("disk create main/" + disk + " 8M"));
     for (String name : List.of("a", "b")) {
+      // Snapshots of single disks belong to the VM only if they have the same time.
+      Cli atOnce = new Cli(folder.resolve("home"), Map.of(), InstantSource.fixed(Instant.now()));
       for (String disk : disks) {
         ok("disk write %s 0 --length 1M --pattern %d".formatted(disk, name.codePointAt(0)));
-        ok("snapshot create %s@%s".formatted(disk, name));
+        atOnce.ok("snapshot", "create", disk + "@" + name);
       }
     }
     TestVm vm =

@@ -21,7 +21,7 @@ class SavedImageTest {
   private void check(String saved, String defined) throws Exception {
     byte[] xml = (domain(saved) + "\0<cookie/>\0").getBytes(UTF_8);
     ByteBuffer image = ByteBuffer.allocate(92 + xml.length).order(ByteOrder.nativeOrder());
-    image.putInt(20, xml.length).put(92, xml);
+    image.putInt(16, 2).putInt(20, xml.length).put(92, xml);
     SavedImage.requireKnownEmulator(
         Files.write(folder.resolve("memory"), image.array()), Definition.parse(domain(defined)));
   }
