@@ -203,14 +203,15 @@ class ResumedClonesIT {
   @Test
   void aStaticAddressNeedsAHookOrNoNetwork() throws IOException {
     String file = "/etc/network/lan";
-    run(
-        "gold",
-        "echo 'source /etc/network/lan' >>/etc/network/interfaces; echo ' up ip address add %s dev eth0' >%s"
-            .formatted(address("gold"), file));
+    String stanza = "printf 'iface eth1 inet manual\\n up ip address add %s dev eth1\\n' >%s";
+    run("gold", stanza.formatted(address("gold"), file));
+    run("gold", "echo source " + file + " >>/etc/network/interfaces");
     vms.ok("vm snapshot gold@static --memory");
     setHook("rm " + file + "; touch " + file);
     vms.ok("vm snapshot gold@hooked --memory");
-    run("gold", "rm " + HOOK + "; echo ' address 192.0.2.9' >" + file);
+    run(
+        "gold",
+        "rm " + HOOK + "; printf 'iface eth1 inet static\\n address 192.0.2.9/24\\n' >" + file);
     vms.ok("vm snapshot gold@unused --memory");
     run("gold", "sed -i /^source/d /etc/network/interfaces");
 
