@@ -83,8 +83,9 @@ included=
 fixed_settings() {
   keys='Address *=|address[0-9]+=|address[[:space:]]|IPADDR[0-9_]*=|static ip6?_address=|DUIDRawData='
   keys="$keys|clientid |client |dhcp-client-id=[0-9a-f]{2}:|send dhcp-client-identifier "
-  search -Hi -E "^[[:space:]]*($keys)[ '\"]*[0-9a-f]|^([^#]*[^#0-9a-f.:])?($in_use)([^0-9a-f.:]|\$)" |
-    grep -vE "[= '\"]127\." || true
+  found=$(search -Hi -E "^[[:space:]]*($keys)[ '\"]*[0-9a-f]|^([^#]*[^#0-9a-f.:])?($in_use)([^0-9a-f.:]|\$)") ||
+    fail "cannot search its network settings"
+  printf '%s\n' "$found" | sed "/[= '\"]127\./d"
 }
 
 # cloud-init and installers tie the settings to a MAC address.
@@ -141,8 +142,11 @@ for state in /run/network/ifstate /var/run/ifstate; do
     [ ! -e "/sys/class/net/${interface%%[.:]*}/device" ] || configured="$configured $interface"
   done <$state
 done
-# The cards are about to be removed, so a step that fails leaves nothing behind.
-[ -z "$configured" ] || ifdown -f $configured || true
+# A step of ifdown may fail on a link that is down. What counts is that it has released the card.
+for interface in $configured; do
+  ifdown -f "$interface" || ! grep -qs "^$interface=" /run/network/ifstate /var/run/ifstate ||
+    fail "ifdown cannot stop $interface, whose DHCP client has the original's identity"
+done
 
 replace_macs "$@"
 forget_leases
@@ -156,7 +160,8 @@ if [ -e $hook ]; then
 fi
 
 if [ $# -gt 0 ]; then
-  if [ -n "$fixed" ] && kept=$(fixed_settings | grep -m 1 -Fx "$fixed"); then
+  remaining=$(fixed_settings)
+  if [ -n "$fixed" ] && kept=$(printf '%s\n' "$remaining" | grep -m 1 -Fx "$fixed"); then
     fail "it has a static address or DHCP identifier ($kept), which $hook must change"
   fi
   for master in /sys/class/net/*/master; do
