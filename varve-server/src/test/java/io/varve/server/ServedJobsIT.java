@@ -50,6 +50,15 @@ class ServedJobsIT {
     server = new ServerProcess(bed.home, bed.sockets);
   }
 
+  /// Queues a paused flatten of the clone. A running server could finish it before the pause.
+  private String pausedFlatten() throws IOException {
+    server.close();
+    String job = bed.verbs.clones().flatten(at("c")).toString();
+    bed.verbs.jobs().pause(job);
+    server = new ServerProcess(bed.home, bed.sockets);
+    return job;
+  }
+
   @AfterEach
   void end() throws IOException {
     server.close();
@@ -80,8 +89,9 @@ class ServedJobsIT {
 
   @Test
   void aJobMakesRoomForAClient() throws Exception {
-    String job = bed.verbs.clones().flatten(at("c")).toString();
+    String job = pausedFlatten();
     bed.verbs.jobs().limit(job, 1024);
+    bed.verbs.jobs().resume(job);
     await(job, JobState.RUNNING);
     try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
       client.run("read -P 1 0 4M");
@@ -103,11 +113,12 @@ class ServedJobsIT {
 
   @Test
   void aCloneIsFlattenedBeneathItsClient() throws Exception {
+    String job = pausedFlatten();
     try (NbdShell client = NbdShell.waiting(bed.server.socket(), "p/c")) {
       client.run("write -P 2 0 4k");
       client.run("write -z 1M 1M");
-      String job = bed.verbs.clones().flatten(at("c")).toString();
       bed.verbs.jobs().limit(job, 1024);
+      bed.verbs.jobs().resume(job);
       await(job, JobState.RUNNING);
       client.run("write -P 3 4k 4k");
       bed.verbs.jobs().limit(job, 0);
@@ -150,8 +161,7 @@ class ServedJobsIT {
 
   @Test
   void anActiveLayerIsFlattenedUnderItsClientButNotWrittenTo() throws Exception {
-    String job = bed.verbs.clones().flatten(at("c")).toString();
-    bed.verbs.jobs().pause(job);
+    String job = pausedFlatten();
     try (NbdShell _ = new NbdShell(bed.uri("p/c"))) {
       bed.verbs.jobs().resume(job);
       await(job, JobState.DONE);
@@ -166,8 +176,7 @@ class ServedJobsIT {
   @Test
   void aJobThatOnlyTheServerCanRunIsLeftToIt() throws Exception {
     bed.verbs.snapshots().create(at("c"), "s", SnapshotKindChoice.AUTO);
-    String job = bed.verbs.clones().flatten(at("c")).toString();
-    bed.verbs.jobs().pause(job);
+    String job = pausedFlatten();
     try (NbdShell client = new NbdShell(bed.uri("p/c"))) {
       client.run("read -P 1 0 4M");
       // The server keeps to the hours of a job, and a run by name does not.

@@ -211,7 +211,6 @@ public final class DiskComponents {
             operations,
             sources,
             diskViews,
-            connector,
             journal.register(new CloneLinked(context, journal)),
             makeDisk,
             journal.register(new PromoteClone(context, journal)),

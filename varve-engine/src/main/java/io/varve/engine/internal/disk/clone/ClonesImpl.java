@@ -7,14 +7,12 @@ import io.varve.engine.DiskMoment;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.job.OperationRunner;
-import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.open.Sources;
 import io.varve.engine.internal.disk.core.CopySource;
 import io.varve.engine.internal.disk.core.MakeDisk;
@@ -58,7 +56,7 @@ public final class ClonesImpl implements Clones {
   private final OperationRunner operations;
   private final Sources sources;
   private final DiskViews diskViews;
-  private final VmConnector connector;
+
   private final CloneLinked cloneLinked;
   private final MakeDisk makeDisk;
   private final PromoteClone promote;
@@ -73,7 +71,6 @@ public final class ClonesImpl implements Clones {
       OperationRunner operations,
       Sources sources,
       DiskViews diskViews,
-      VmConnector connector,
       CloneLinked cloneLinked,
       MakeDisk makeDisk,
       PromoteClone promote,
@@ -85,7 +82,7 @@ public final class ClonesImpl implements Clones {
     this.operations = operations;
     this.sources = sources;
     this.diskViews = diskViews;
-    this.connector = connector;
+
     this.cloneLinked = cloneLinked;
     this.makeDisk = makeDisk;
     this.promote = promote;
@@ -257,31 +254,6 @@ public final class ClonesImpl implements Clones {
 
   @Override
   public UUID flatten(DiskAddress disk) {
-    UUID job = flattenJob(disk);
-    try {
-      Problems.guard(() -> freezeIfServed(disk.diskOnly()));
-    } catch (VarveException _) {
-      // The job waits instead, and its reason suggests taking a snapshot.
-    }
-    return job;
-  }
-
-  /// The server flattens only into frozen layers, so take a snapshot and delete it at once.
-  private boolean freezeIfServed(DiskAddress disk) throws IOException {
-    ResolvedDisk found = resolver.disk(disk);
-    boolean needed =
-        context.read(tx -> FlattenJob.filling(tx, found.disk())).isPresent()
-            && connector
-                .writers()
-                .rows()
-                .isWritten(found.poolDir(), Layers.active(context, found.disk()));
-    if (needed) {
-      moments.of(disk).close();
-    }
-    return needed;
-  }
-
-  private UUID flattenJob(DiskAddress disk) {
     return operations
         .includingMirrors()
         .onDisk(
