@@ -245,7 +245,7 @@ final class MixedAgesTest {
     }
   }
 
-  /// Earlier releases compacted without them.
+  /// Earlier releases recorded nothing.
   @Test
   void aDroppedCloneDoesNotReturnToFreedBlocksWithoutChecksums() throws IOException {
     bed.varve.clones().fast(at("d@base"), "late");
@@ -301,9 +301,16 @@ final class MixedAgesTest {
   }
 
   /// The metadata agrees with every header.
-  @Test
-  void anOldActiveLayerDoesNotReadWhatACompactionHasFreed() throws IOException {
+  @ParameterizedTest
+  @ValueSource(strings = {"never", "before", "after"})
+  void anOldActiveLayerDoesNotReadWhatACompactionHasFreed(String checksums) throws IOException {
+    if (checksums.equals("before")) {
+      Internals.of(bed.varve).integrity().update(ScrubSpec.of(POOL));
+    }
     compactTemplate();
+    if (checksums.equals("after")) {
+      Internals.of(bed.varve).integrity().update(ScrubSpec.of(POOL));
+    }
     restore(bed.varve.disks().path(at("d")));
 
     assertThat(doctor(false)).containsExactly(DoctorReport.Kind.MIXED_FILES);

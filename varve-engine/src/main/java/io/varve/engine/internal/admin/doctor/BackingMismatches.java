@@ -27,11 +27,11 @@ import java.util.UUID;
 /// |---|---|
 /// | is from before its freeze | its header |
 /// | was restored as an active layer, and frozen a second time | its freeze time differs from the recorded one |
-/// | is retired, and a job has changed what no listed file read | its checksums; without them, a reader that the job cannot have known, and traces of the job |
+/// | is retired, and a job has changed what no listed file read | its checksums or its freed ranges; without them, a reader that the job cannot have known, and traces of the job |
 final class BackingMismatches {
   /// @param readers the layers that may read wrong data through `backing`
   /// @param problem what is wrong with `backing`
-  /// @param blocks the ranges that its checksums prove wrong
+  /// @param blocks the ranges that are proven wrong
   record Mismatch(FoundLayer backing, Set<UUID> readers, String problem, RangeSet blocks) {}
 
   private final ScannedTree tree;
@@ -113,6 +113,12 @@ final class BackingMismatches {
         }
       }
     }
+    for (Map.Entry<UUID, RangeSet> each :
+        checksums.freedBlocks(tree.headers(), header).entrySet()) {
+      readers.add(each.getKey());
+      blocks = blocks.plus(each.getValue());
+    }
+    doubtful.removeAll(readers);
     if (!doubtful.isEmpty() && !tree.isMerging(retired.id())) {
       doubtful.retainAll(checksums.readersOfZeros(tree.headers(), header));
     }
@@ -121,11 +127,7 @@ final class BackingMismatches {
         doubtful,
         "belongs to a deleted snapshot, and has no checksums to show that it still has their data",
         RangeSet.NONE);
-    add(
-        retired,
-        readers,
-        "belongs to a deleted snapshot, and its checksums show that it no longer has their data",
-        blocks);
+    add(retired, readers, "belongs to a deleted snapshot, and no longer has their data", blocks);
   }
 
   private boolean isListedAsRetired(FoundLayer layer) {

@@ -185,7 +185,7 @@ final class MixedFileRepair {
     scan.layers().put(layer.id(), layer.with(identity));
   }
 
-  private void accept(Mismatch mismatch) {
+  private void accept(Mismatch mismatch) throws IOException {
     if (!mismatch.blocks().isEmpty()) {
       checksums.recordDamage(mismatch.backing().id(), mismatch.blocks());
     }

@@ -37,10 +37,11 @@ record ChecksumCleanup(Context context, PoolDirectory poolDir) {
   }
 
   void run(Fence fence) throws IOException {
-    Set<UUID> stored = stored();
-    Set<UUID> orphans = orphans(stored);
+    Set<UUID> orphans = orphans(stored());
+    Map<UUID, ChecksumRow> checksummed = context.read(tx -> ChecksumRow.all(tx, poolDir));
     for (LayerRow layer : context.read(tx -> tx.layersOfPool(poolDir.row().id()))) {
-      if (stored.contains(layer.id())) {
+      if (checksummed.containsKey(layer.id())
+          || Files.exists(new ChecksumFiles(poolDir).file(layer.id()))) {
         combine(fence, layer, orphans);
       }
     }
@@ -52,6 +53,7 @@ record ChecksumCleanup(Context context, PoolDirectory poolDir) {
     });
     for (UUID id : orphans) {
       fence.delete(new ChecksumFiles(poolDir).file(id));
+      fence.delete(new FreedRanges(context, poolDir).file(id));
     }
   }
 
@@ -86,7 +88,8 @@ record ChecksumCleanup(Context context, PoolDirectory poolDir) {
     Set<UUID> ids = new HashSet<>(context.read(tx -> ChecksumRow.all(tx, poolDir)).keySet());
     if (Files.isDirectory(ChecksumFiles.folder(poolDir))) {
       for (Path file : LayerFiles.list(ChecksumFiles.folder(poolDir))) {
-        PoolDirectory.layerOf(Path.of(file + PoolDirectory.SUFFIX)).ifPresent(ids::add);
+        String name = String.valueOf(file.getFileName()).replace(FreedRanges.SUFFIX, "");
+        PoolDirectory.layerOf(file.resolveSibling(name + PoolDirectory.SUFFIX)).ifPresent(ids::add);
       }
     }
     return ids;

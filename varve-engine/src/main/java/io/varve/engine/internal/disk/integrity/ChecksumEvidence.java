@@ -86,14 +86,44 @@ public record ChecksumEvidence(Context context, PoolDirectory poolDir) {
     }
   }
 
-  /// True if a layer has had checksums, and they or those that they build on are unreadable.
+  /// The blocks of [FreedRanges] that each disk or snapshot reads, by its layer. Empty if the
+  /// record or files are unusable; see [#areDamaged].
+  public Map<UUID, RangeSet> freedBlocks(Family tree, LayerRow retired) throws IOException {
+    try (LayerReader reader = new LayerReader(poolDir, tree, LockMode.NONE)) {
+      RangeSet freed = new FreedRanges(context, poolDir).read(retired.id());
+      Map<UUID, RangeSet> readers = new HashMap<>();
+      if (!freed.isEmpty()) {
+        // The punch may have been interrupted, or the file restored from before it.
+        freed = freed.without(FreedRanges.withData(reader.layer(retired), freed));
+      }
+      for (Map.Entry<LayerRow, RangeSet> each :
+          DamageReach.of(poolDir, tree, retired, freed, false).entrySet()) {
+        // A layer that cannot be opened appears to hide nothing.
+        for (LayerRow layer : tree.chain(each.getKey().id())) {
+          reader.layer(layer);
+        }
+        readers.put(each.getKey().id(), each.getValue().roundedOut(Blocks.SIZE));
+      }
+      return readers;
+    } catch (ChecksumFiles.Invalid | UnreplayedWritesException _) {
+      return Map.of();
+    } catch (IOException e) {
+      // The doctor and scrubs report damaged files.
+      LayerReader.requireDamage(e);
+      return Map.of();
+    }
+  }
+
+  /// True if a layer's [FreedRanges] are unreadable, or it has had checksums, and they or those
+  /// that they build on are.
   public boolean areDamaged(LayerRow layer) throws IOException {
     ChecksumFiles files = new ChecksumFiles(poolDir);
-    if (!Files.exists(files.file(layer.id()))
-        && context.read(tx -> ChecksumRow.of(tx, layer)).isEmpty()) {
-      return false;
-    }
     try {
+      RangeSet _ = new FreedRanges(context, poolDir).read(layer.id());
+      if (!Files.exists(files.file(layer.id()))
+          && context.read(tx -> ChecksumRow.of(tx, layer)).isEmpty()) {
+        return false;
+      }
       Set<UUID> seen = new HashSet<>();
       UUID next = layer.id();
       while (next != null && seen.add(next)) {
@@ -134,12 +164,13 @@ public record ChecksumEvidence(Context context, PoolDirectory poolDir) {
   }
 
   /// Records blocks of a layer as damaged, so that a scrub reports and repairs them.
-  public void recordDamage(UUID layer, RangeSet blocks) {
+  public void recordDamage(UUID layer, RangeSet blocks) throws IOException {
     context.write(tx -> {
       var rows = ChecksumRow.ROWS.in(tx, poolDir.row().id());
       ChecksumRow row = rows.get(layer).orElseGet(() -> new ChecksumRow(layer, false, 0));
       rows.put(row.withDamage(row.damaged().plus(blocks), row.problem()));
     });
+    new FreedRanges(context, poolDir).update(layer, freed -> freed.without(blocks));
   }
 
   /// Deletes the checksums of layers that were restored from before they were frozen. They would

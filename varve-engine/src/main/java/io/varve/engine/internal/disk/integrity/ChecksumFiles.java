@@ -147,6 +147,12 @@ final class ChecksumFiles {
 
   /// Creates or replaces a file atomically and durably.
   void write(Fence fence, BlockChecksums checksums) throws IOException {
+    write(fence, file(checksums.header().layer()), checksums.encode());
+    loaded.put(checksums.header().layer(), checksums);
+  }
+
+  /// The same for any file of the folder.
+  void write(Fence fence, Path file, byte[] content) throws IOException {
     if (!Files.isDirectory(folder(poolDir))) {
       try {
         Ownership.createFolder(folder(poolDir), poolDir.folder());
@@ -155,8 +161,6 @@ final class ChecksumFiles {
       }
       Directories.flush(poolDir.root());
     }
-    fence.write(
-        file(checksums.header().layer()), checksums.encode(), PoolAccess.of(poolDir)::grant);
-    loaded.put(checksums.header().layer(), checksums);
+    fence.write(file, content, PoolAccess.of(poolDir)::grant);
   }
 }

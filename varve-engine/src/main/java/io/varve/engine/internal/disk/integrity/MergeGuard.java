@@ -73,15 +73,18 @@ public final class MergeGuard {
   /// Like [#beforeCopy], for a merge, which may change all layers but the top one.
   public void beforeMerge(List<LayerRow> rows) throws IOException {
     beforeCopy(rows);
+    if (rows.getFirst().role() == NodeRole.RETIRED) {
+      new FreedRanges(context, poolDir)
+          .inherit(new LayerVerifier(context).familyOf(rows.getFirst().id()), rows);
+    }
     markAltered(rows.subList(1, rows.size()));
   }
 
   /// Before compaction frees ranges of a retired layer. That also changes what the retired layers
   /// above it show.
   public void beforeReclaim(Family family, DeadData.Dead dead) throws IOException {
-    // They show a rescan that an older file, restored later, would read the freed ranges.
-    addChecksums(family.chain(dead.layer().id()).reversed());
     if (!hasChecksums(dead.layer())) {
+      recordFreed(family, dead);
       return;
     }
     Set<UUID> branch = family.branch(dead.layer().id());
@@ -98,6 +101,17 @@ public final class MergeGuard {
     if (!altered.isEmpty()) {
       addChecksums(above);
       markAltered(altered);
+    }
+  }
+
+  private void recordFreed(Family family, DeadData.Dead dead) throws IOException {
+    RangeSet.Builder ranges = new RangeSet.Builder();
+    for (int i = 0; i < dead.ranges().size(); i += 2) {
+      ranges.add(dead.ranges().get(i), dead.ranges().get(i + 1));
+    }
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
+      RangeSet data = FreedRanges.withData(reader.layer(dead.layer()), ranges.build());
+      new FreedRanges(context, poolDir).update(dead.layer().id(), data::plus);
     }
   }
 
