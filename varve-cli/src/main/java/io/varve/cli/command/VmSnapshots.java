@@ -21,6 +21,7 @@ import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
+import io.varve.api.vm.VmStatus;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
@@ -436,20 +437,25 @@ final class VmSnapshots {
               trust,
               fetchFrom,
               keepDefinition);
-      GroupRevertPreview preview = session.call(VmGroupOperations.PREVIEW_REVERT, request);
-      List<String> planned = preview.vms().stream().flatMap(vm -> planned(vm).stream()).toList();
-      if (dryRun) {
-        session.answer(preview, planned);
-      } else if (preview.vms().stream().noneMatch(VmRevertPreview::needsConfirmation)
-          || session.confirmed(
-              preview.vms().stream().map(this::question).collect(Collectors.joining(" ")))) {
-        RevertedVmGroup reverted = session.call(VmGroupOperations.REVERT, request);
-        session.answer(reverted, lines(session, reverted.vms(), snapshotName));
-        JobText.finish(
-            session,
-            reverted.vms().stream().flatMap(vm -> vm.jobResults().stream()).toList(),
-            background);
+      if (dryRun || session.asks()) {
+        GroupRevertPreview preview = session.call(VmGroupOperations.PREVIEW_REVERT, request);
+        List<String> planned = preview.vms().stream().flatMap(vm -> planned(vm).stream()).toList();
+        if (dryRun) {
+          session.answer(preview, planned);
+          return;
+        }
+        if (preview.vms().stream().anyMatch(VmRevertPreview::needsConfirmation)
+            && !session.confirmed(
+                preview.vms().stream().map(this::question).collect(Collectors.joining(" ")))) {
+          return;
+        }
       }
+      RevertedVmGroup reverted = session.call(VmGroupOperations.REVERT, request);
+      session.answer(reverted, lines(session, reverted.vms(), snapshotName));
+      JobText.finish(
+          session,
+          reverted.vms().stream().flatMap(vm -> vm.jobResults().stream()).toList(),
+          background);
     }
 
     private void preview(Session session, RevertVm request) {
@@ -502,11 +508,12 @@ final class VmSnapshots {
     }
 
     private boolean isConfirmed(Session session, RevertVm request) throws IOException {
-      if (toOriginal && !session.asks()) {
-        return true;
-      }
       VmRevertPreview preview;
       try {
+        // Without a question, the preview only announces the pause of a guest that resumes.
+        if (!session.asks() && (toOriginal || restart || !mayResume(session, request))) {
+          return true;
+        }
         preview = session.call(VmOperations.PREVIEW_REVERT, request);
       } catch (ApiException e) {
         if (!e.is("vm-stranded")) {
@@ -526,6 +533,13 @@ final class VmSnapshots {
       }
       VmText.announcePause(session, request.vm(), preview.memoryPauseBytes());
       return !preview.needsConfirmation() || session.confirmed(question(preview));
+    }
+
+    private static boolean mayResume(Session session, RevertVm request) {
+      VmDetails details =
+          session.call(VmOperations.SHOW_WITHOUT_SPACE, new VmRequest(request.vm()));
+      return details.vm().status() != VmStatus.OFF
+          && details.resumableSnapshots().contains(request.snapshot());
     }
 
     private String question(VmRevertPreview preview) {

@@ -18,6 +18,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.core.GroupRevertJournal.Member;
 import io.varve.engine.internal.vm.core.GroupRevertJournal.Pending;
 import io.varve.engine.internal.vm.core.RevertPlan.Step;
+import io.varve.engine.internal.vm.core.VmRollbacksImpl.Planner;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -215,8 +216,9 @@ final class GroupRevert {
     List<ResolvedDisk> disks = new ArrayList<>();
     for (Machine machine : machines) {
       String target = target(machine.name());
-      undos.put(machine.name(), rollbacks.undo().plan(machine, target, spec));
-      disks.addAll(VmUndo.affected(machine, rollbacks.plan(machine, target, spec.keeping(null))));
+      Planner planner = rollbacks.planner(machine, target, spec);
+      undos.put(machine.name(), rollbacks.undo().plan(planner, machine, target, spec));
+      disks.addAll(VmUndo.affected(machine, planner.keeping(null)));
     }
     return undos.values().stream().noneMatch(Undo::isNew) ? null : rollbacks.undo().freeName(disks);
   }
@@ -243,8 +245,9 @@ final class GroupRevert {
     boolean repeats = earlier != null && name != null && name.equals(earlier.keptAs());
     String keepAs = repeats ? keepAgain(machine, Objects.requireNonNull(name)) : name;
     String undo = spec.keepsByDefault() ? name : null;
+    Planner planner = rollbacks.planner(machine, target(vm), spec);
     if (keepAs != null && spec.keepsByDefault()) {
-      Undo planned = rollbacks.undo().keepAs(keepAs, machine, target(vm), spec);
+      Undo planned = rollbacks.undo().keepAs(planner, keepAs, machine, target(vm), spec);
       Undo alone = undos.get(vm);
       // A member without changes loses nothing if its state cannot be kept.
       undos.put(vm, alone == null || alone.isNew() || planned.isNew() ? planned : alone);
@@ -252,7 +255,7 @@ final class GroupRevert {
       keepAs = planned.keepAs();
     }
     Spec own = spec.keeping(keepAs);
-    RevertPlan plan = rollbacks.checked(machine, target(vm), own);
+    RevertPlan plan = rollbacks.checked(planner, machine, target(vm), own);
     List<ResolvedDisk> disks = plan.machine().found();
     List<UUID> ids = disks.stream().map(disk -> disk.disk().id()).toList();
     boolean compute = new SnapshotKinds(context).isCompute(disks, target(vm));

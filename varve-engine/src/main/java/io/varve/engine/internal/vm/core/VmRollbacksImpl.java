@@ -147,9 +147,10 @@ public record VmRollbacksImpl(
     requireName(request);
     return Problems.guard(() -> {
       Machine machine = disks.look(vm);
-      Undo undo = undo().plan(machine, snapshot, request);
+      Planner planner = planner(machine, snapshot, request);
+      Undo undo = undo().plan(planner, machine, snapshot, request);
       Spec spec = request.keeping(undo.keepAs());
-      RevertPlan plan = plan(machine, snapshot, spec);
+      RevertPlan plan = planner.keeping(undo.keepAs());
       if (spec.resume() || spec.definition()) {
         plan.requireAllowed();
       }
@@ -193,7 +194,13 @@ public record VmRollbacksImpl(
     return new RevertChecks(context, operations, connector, snapshots, storage);
   }
 
-  RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
+  /// Plans one revert, with or without a snapshot of the replaced state.
+  interface Planner {
+    RevertPlan keeping(@Nullable String name) throws IOException;
+  }
+
+  /// Asks the hypervisor once for all plans of a revert.
+  Planner planner(Machine machine, String snapshot, Spec spec) throws IOException {
     connector
         .catalog()
         .require(machine.name())
@@ -216,29 +223,35 @@ public record VmRollbacksImpl(
     boolean restores = spec.resume() || spec.definition();
     boolean hasDefinition =
         next != null || (state != null && restores && state.definition() != null);
-    boolean memory = state != null && restores && state.memory() != null;
-    if (isCompute && machine.runs() && !spec.restart()) {
-      memory = SavedInside.of(context, reverted, snapshot).memoryBytes() > 0;
-    }
+    boolean hasMemory =
+        isCompute && machine.runs() && !spec.restart()
+            ? SavedInside.of(context, reverted, snapshot).memoryBytes() > 0
+            : state != null && restores && state.memory() != null;
     List<ResolvedDisk> others =
         machine.found().stream().filter(disk -> !reverted.contains(disk)).toList();
     if (state != null && !spec.keepDefinition() && !machine.defined() && !machine.runs()) {
       repair().requireDefinable(machine, coverage, isCompute);
     }
-    RevertPlan.Target target =
-        new RevertPlan.Target(
-            snapshot,
-            reverted,
-            others,
-            detached,
-            memory,
-            hasDefinition,
-            (state != null && !state.files().isEmpty()) || (spec.restart() && hasFirmware(machine)),
-            hasGenerationId(machine),
-            isCompute,
-            next,
-            undo().keptDisks(machine, others, next, isCompute, spec));
-    return RevertPlan.of(DefinitionRevert.including(machine, returning), target, spec);
+
+    boolean hasFiles =
+        (state != null && !state.files().isEmpty()) || (spec.restart() && hasFirmware(machine));
+    boolean hasGenerationId = hasGenerationId(machine);
+    return name ->
+        RevertPlan.of(
+            DefinitionRevert.including(machine, returning),
+            new RevertPlan.Target(
+                snapshot,
+                reverted,
+                others,
+                detached,
+                hasMemory,
+                hasDefinition,
+                hasFiles,
+                hasGenerationId,
+                isCompute,
+                next,
+                undo().keptDisks(machine, others, next, isCompute, spec.keeping(name))),
+            spec.keeping(name));
   }
 
   private boolean hasFirmware(Machine machine) throws IOException {
@@ -279,9 +292,10 @@ public record VmRollbacksImpl(
   }
 
   /// Plans a revert, and throws what would refuse it.
-  RevertPlan checked(Machine machine, String snapshot, Spec spec) throws IOException {
+  RevertPlan checked(Planner planner, Machine machine, String snapshot, Spec spec)
+      throws IOException {
     requireName(spec);
-    RevertPlan plan = plan(machine, snapshot, spec);
+    RevertPlan plan = planner.keeping(spec.keepAs());
     plan.requireAllowed();
     checks().require(machine, plan, snapshot, spec);
     cold.check(plan, snapshot, spec);
@@ -303,9 +317,10 @@ public record VmRollbacksImpl(
           disks.of(
               vm, outer == null ? returning(snapshot, request) : _ -> ids(outer.machine().found()));
       Machine machine = DefinitionRevert.including(present, DisksById.find(context, ids(also)));
-      Undo undo = undo().plan(machine, snapshot, request);
+      Planner planner = planner(machine, snapshot, request);
+      Undo undo = undo().plan(planner, machine, snapshot, request);
       Spec spec = request.keeping(undo.keepAs());
-      RevertPlan plan = checked(machine, snapshot, spec);
+      RevertPlan plan = checked(planner, machine, snapshot, spec);
       List<VmCloneChange> changes = new ArrayList<>();
       if (plan.definition() != null && plan.next() == null) {
         changes.addAll(plan.definition().preview().changes());

@@ -23,6 +23,7 @@ import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.core.RevertPlan.Step;
+import io.varve.engine.internal.vm.core.VmRollbacksImpl.Planner;
 import io.varve.engine.internal.vm.core.VmSnapshots.Coverage;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -55,11 +56,11 @@ final class VmUndo {
   }
 
   /// Changes nothing. The result is meaningless for a revert that is refused.
-  Undo plan(Machine machine, String target, Spec spec) throws IOException {
+  Undo plan(Planner planner, Machine machine, String target, Spec spec) throws IOException {
     if (!spec.keepsByDefault()) {
       return spec.keepAs() == null ? Undo.NONE : Undo.keptAs(spec.keepAs());
     }
-    RevertPlan plan = rollbacks.plan(machine, target, spec.keeping(null));
+    RevertPlan plan = planner.keeping(null);
     if (plan.refusal() != null) {
       return Undo.NONE;
     }
@@ -67,7 +68,7 @@ final class VmUndo {
     if (unchanged != null) {
       return unchanged.equals(target) ? Undo.NONE : Undo.unchangedSince(unchanged);
     }
-    return keepAs(freeName(affected(machine, plan)), machine, target, spec);
+    return keepAs(planner, freeName(affected(machine, plan)), machine, target, spec);
   }
 
   /// The VM's disks, and those that the revert attaches again.
@@ -80,8 +81,9 @@ final class VmUndo {
   }
 
   /// Plans to keep the state under this unused name, whether or not it has changes.
-  Undo keepAs(String name, Machine machine, String target, Spec spec) throws IOException {
-    RevertPlan plan = rollbacks.plan(machine, target, spec.keeping(name));
+  Undo keepAs(Planner planner, String name, Machine machine, String target, Spec spec)
+      throws IOException {
+    RevertPlan plan = planner.keeping(name);
     if (plan.refusal() != null) {
       return Undo.NONE;
     }
@@ -104,7 +106,7 @@ final class VmUndo {
         requireLiveComputeSnapshot(plan, name);
       }
       // Keeping the state may need other steps, which have refusals of their own.
-      if (!plan.steps().equals(rollbacks.plan(machine, target, spec.keeping(null)).steps())) {
+      if (!plan.steps().equals(planner.keeping(null).steps())) {
         rollbacks.checks().require(machine, plan, target, spec.keeping(name));
       }
       return Undo.keptAs(name);
@@ -227,7 +229,7 @@ final class VmUndo {
       return false;
     }
     Spec spec = new Spec(null, false, false, false, false);
-    RevertPlan plan = rollbacks.plan(machine, name, spec);
+    RevertPlan plan = rollbacks.planner(machine, name, spec).keeping(null);
     return plan.refusal() == null
         && plan.machine().found().containsAll(machine.found())
         && name.equals(unchangedSince(machine, plan, name, spec));
