@@ -3,91 +3,28 @@ package io.varve.cli;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/// Runs the everyday commands in an empty directory, while the JVM records their classes for the
-/// start-up cache (JEP 483).
+/// Runs [TrainingCommands] in an empty directory, while the JVM records their classes for a
+/// start-up cache (JEP 483). Its arguments are the cache's name and that directory.
 ///
 /// libvirt's in-process test driver simulates the VM, so no daemon is contacted. The exit status is
 /// 1 if a command has an unexpected result, as on a host without libvirt's library. The cache is
 /// then usable but incomplete.
 final class Training {
-  /// `%s` is the directory, and `!` marks a command that is expected to fail.
-  private static final List<String> COMMANDS =
-      List.of(
-          "--help",
-          "version",
-          "pool create main %s/pool",
-          "pool list",
-          "pool show main",
-          "disk create main/d 64M",
-          "disk write d 0",
-          "snapshot create d@one",
-          "disk write d 0 --io",
-          "snapshot create d@two",
-          "! snapshot create d@two",
-          "snapshot list d",
-          "snapshot list d --json",
-          "snapshot show d@one",
-          "snapshot diff d@one d",
-          "clone fast d@one c",
-          "clone full d@one f",
-          "disk list",
-          "disk list --json",
-          "disk show d",
-          "disk read d 0 5",
-          "where d 0",
-          "check d",
-          "snapshot delete d@two --dry-run",
-          "snapshot delete d@two --yes",
-          "snapshot revert d@one --yes",
-          "clone flatten c",
-          "job list",
-          "job run",
-          "disk export f %s/f.qcow2",
-          "disk import main/i %s/f.qcow2",
-          "disk resize f 128M",
-          "disk delete c --yes",
-          "repo add r %s/repository",
-          "backup create main/f r",
-          "io d",
-          "vm adopt training --pool main",
-          "vm snapshot training@one",
-          "disk write training 0",
-          "vm snapshot training@two",
-          "vm revert training@two --yes",
-          "vm delete training@one --yes",
-          "backup create vm:training r",
-          "disk write training 0",
-          "backup create vm:training r",
-          "backup list r",
-          "vm restore repo::r/training --pool main --as restored",
-          "pool create vault %s/vault",
-          "vm protect training --keep 24h,7d --to vault",
-          "vm protect training --keep 24h,7d --to repo::r --yes",
-          "disk write main/training 0",
-          "vm snapshot training@three",
-          "upkeep",
-          "status",
-          "vm start training",
-          "vm list",
-          "vm show training",
-          // The test driver takes no image locks, so the running domain seems to have lost its
-          // file.
-          "! status",
-          "doctor",
-          "! disk show missing",
-          "snapshot --help",
-          "! no-such-command",
-          // The test driver cannot switch the files of a running domain, so this stops halfway.
-          "! vm snapshot training@live");
+  private static final String SIMULATE = "varve.libvirt.simulate";
 
   /// Run state 5 is "shut off".
   private static final String HOST =
@@ -100,7 +37,7 @@ final class Training {
           <devices>
             <disk type='file' device='disk'>
               <driver name='qemu' type='qcow2'/>
-              <source file='FOLDER/f.qcow2'/>
+              <source file='FOLDER/training.qcow2'/>
               <target dev='vda' bus='virtio'/>
             </disk>
           </devices>
@@ -109,21 +46,89 @@ final class Training {
       </node>
       """;
 
-  private Training() {}
+  private final Path folder;
+  private final Map<String, String> environment = new HashMap<>();
+  private boolean complete = true;
 
-  public static void main(String[] arguments) throws IOException {
-    String folder = arguments[0];
-    Path host = Files.writeString(Path.of(folder, "host.xml"), HOST.replace("FOLDER", folder));
-    System.setProperty("varve.libvirt.simulate", host.toString());
-    boolean complete = true;
-    for (String command : COMMANDS) {
-      complete &= run(command, folder);
-    }
-    System.exit(complete ? 0 : 1);
+  private Training(Path folder) {
+    this.folder = folder;
+    environment.put("VARVE_HOME", folder + "/home");
+    environment.put("LC_ALL", "C.UTF-8");
+    environment.put("RESTIC_PASSWORD", "training");
   }
 
-  /// Returns whether the command had the expected result, and prints its output if not.
-  private static boolean run(String command, String folder) {
+  public static void main(String[] arguments) throws InterruptedException {
+    Training training = new Training(Path.of(arguments[1]));
+    try {
+      training.train(arguments[0]);
+    } catch (IOException e) {
+      training.fail(e.toString());
+    }
+    System.exit(training.complete ? 0 : 1);
+  }
+
+  private void train(String cache) throws IOException, InterruptedException {
+    Path host =
+        Files.writeString(folder.resolve("host.xml"), HOST.replace("FOLDER", folder.toString()));
+    System.setProperty(SIMULATE, host.toString());
+    launch("img", "create", "-f", "qcow2", folder + "/training.qcow2", "64M");
+    if (cache.equals("client")) {
+      trainClient();
+      return;
+    }
+    (cache.equals("vm") ? TrainingCommands.VM : TrainingCommands.GENERAL).forEach(this::run);
+    Path active = Path.of(launch("disk", "path", "main/training"));
+    try (FileStorage _ = FileStorage.open(active, FileAccess.READ_WRITE, LockMode.WRITER)) {
+      TrainingCommands.RUNNING.forEach(this::run);
+    }
+  }
+
+  /// The server has a process of its own, which keeps its classes out of the cache.
+  private void trainClient() throws IOException, InterruptedException {
+    String token = launch("token", "create", "training", "--role", "admin");
+    Process server =
+        launcher("serve", "--https", "127.0.0.1:0", "--listen", folder + "/run")
+            .redirectErrorStream(true)
+            .start();
+    try (BufferedReader log = server.inputReader(UTF_8)) {
+      String address =
+          log.lines()
+              .filter(line -> line.contains("listening on https://"))
+              .findFirst()
+              .orElseThrow(() -> new IOException("the server has not started"));
+      environment.put("VARVE_SERVER", address.substring(address.indexOf("https://")));
+      environment.put("VARVE_TOKEN", token);
+      TrainingCommands.CLIENT.forEach(command -> run(command + " --ca %s/home/tls/server.crt"));
+    } finally {
+      server.destroy();
+      server.waitFor();
+    }
+  }
+
+  /// Runs a command whose classes are not wanted in the cache, and returns its output.
+  private String launch(String... arguments) throws IOException, InterruptedException {
+    Process process = launcher(arguments).redirectError(ProcessBuilder.Redirect.INHERIT).start();
+    String output = new String(process.getInputStream().readAllBytes(), UTF_8);
+    if (process.waitFor() != 0) {
+      throw new IOException("'%s' has failed".formatted(String.join(" ", arguments)));
+    }
+    return output.strip();
+  }
+
+  /// The time limit ends a server whose training was killed.
+  private ProcessBuilder launcher(String... arguments) {
+    ProcessBuilder builder =
+        new ProcessBuilder("timeout", "10m", System.getProperty("varve.launcher"));
+    builder.command().addAll(List.of(arguments));
+    Map<String, String> variables = builder.environment();
+    variables.keySet().retainAll(List.of("PATH"));
+    variables.putAll(environment);
+    variables.put("VARVE_JDK", System.getProperty("java.home"));
+    variables.put("VARVE_JAVA_OPTS", "-D" + SIMULATE + "=" + System.getProperty(SIMULATE));
+    return builder;
+  }
+
+  private void run(String command) {
     boolean fails = command.startsWith("!");
     String[] words =
         Arrays.stream(command.split(" "))
@@ -137,19 +142,15 @@ final class Training {
             output,
             output,
             Terminal.Tty.NONE,
-            Map.of(
-                "VARVE_HOME",
-                folder + "/home",
-                "LC_ALL",
-                "C.UTF-8",
-                "RESTIC_PASSWORD",
-                "training"));
+            Map.copyOf(environment));
     int status = Main.run(terminal, words);
-    boolean expected = fails == (status != 0);
-    if (!expected) {
-      System.err.printf(
-          "training: '%s' exited with %d%n%s", command, status, output.toString(UTF_8));
+    if (fails != (status != 0)) {
+      fail("'%s' exited with %d%n%s".formatted(command, status, output.toString(UTF_8)));
     }
-    return expected;
+  }
+
+  private void fail(String reason) {
+    System.err.println("training: " + reason);
+    complete = false;
   }
 }

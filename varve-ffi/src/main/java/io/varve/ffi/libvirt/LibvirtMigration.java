@@ -74,7 +74,15 @@ public final class LibvirtMigration {
 
   /// True while libvirt migrates an active domain away, for any client.
   public boolean isOutgoing() throws LibvirtException {
-    return domain.jobOperation() == OPERATION_MIGRATION_OUT;
+    try {
+      return domain.jobOperation() == OPERATION_MIGRATION_OUT;
+    } catch (LibvirtException e) {
+      // libvirt's test driver has no jobs.
+      if (e.code() == LibvirtException.NO_SUPPORT) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   public record Bytes(long processed, long remaining) {}

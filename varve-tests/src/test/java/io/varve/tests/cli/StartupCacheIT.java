@@ -20,6 +20,8 @@ import org.junit.jupiter.api.Test;
 class StartupCacheIT {
   private static final Path PROGRAM = Path.of(System.getProperty("varve.home", ""));
 
+  private static final String CACHED = "source: shared objects file";
+
   @Test
   void commandsOnARunningVmFindTheirClassesInTheCache() throws IOException {
     assumeTrue(Files.exists(PROGRAM.resolve("lib/version")), "nothing is built in " + PROGRAM);
@@ -39,8 +41,31 @@ class StartupCacheIT {
     }
   }
 
+  /// The JVM loads every class of a cache.
+  @Test
+  void frequentCommandsHaveSmallCaches() throws IOException {
+    assumeTrue(Files.exists(PROGRAM.resolve("lib/version")), "nothing is built in " + PROGRAM);
+    try (LibvirtDaemon daemon = LibvirtDaemon.start();
+        LibvirtBed bed = new LibvirtBed(daemon)) {
+      bed.define("shop", "<devices>" + bed.diskXml("shop", "vda") + "</devices>");
+      bed.start("shop");
+
+      assertThat(classes(bed, "vm", "snapshot", "shop@one"))
+          .hasSizeLessThan(10_000)
+          .anyMatch(line -> line.contains("libvirt.SnapshotXml " + CACHED));
+      assertThat(classes(bed, "version"))
+          .hasSizeLessThan(6_000)
+          .anyMatch(line -> line.contains("sun.security.ssl.SSLSocketImpl " + CACHED))
+          .noneMatch(line -> line.contains("jetty"));
+    }
+  }
+
   private static List<String> uncachedClasses(LibvirtBed bed, String... arguments)
       throws IOException {
+    return classes(bed, arguments).stream().filter(line -> !line.contains(CACHED)).toList();
+  }
+
+  private static List<String> classes(LibvirtBed bed, String... arguments) throws IOException {
     Path log = bed.folder.resolve(arguments[0] + ".log");
     List<String> command =
         new ArrayList<>(
@@ -52,8 +77,6 @@ class StartupCacheIT {
                 PROGRAM.resolve("bin/varve").toString()));
     command.addAll(List.of(arguments));
     ToolRun.of(command).ok();
-    return Files.readAllLines(log).stream()
-        .filter(line -> !line.contains("source: shared objects file"))
-        .toList();
+    return Files.readAllLines(log);
   }
 }
