@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /// The driver for one kind of VM. Implementations are found by [java.util.ServiceLoader], have a
 /// public constructor without parameters, and may be called from any thread.
@@ -77,8 +78,10 @@ public interface VmLink {
     return List.of();
   }
 
-  /// The files in the stored definitions of all VMs of the hypervisor that an address refers to.
-  default List<DomainFile> definedFiles(String where) throws VmException {
+  /// The stored definitions in the hypervisor that an address refers to.
+  ///
+  /// @param ids selects VMs by [VmIdentity#id]
+  default List<DefinedVm> definedVms(String where, Predicate<String> ids) throws VmException {
     return List.of();
   }
 

@@ -6,6 +6,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +34,10 @@ public final class LibvirtConnection implements AutoCloseable {
   private static MemorySegment simulation = MemorySegment.NULL;
 
   private final Library library;
+
+  /// Each is requested once. An upgrade of libvirt closes the connection.
+  private final Map<Call, Long> versions = new HashMap<>();
+
   private MemorySegment pointer;
 
   private LibvirtConnection(Library library, MemorySegment pointer) {
@@ -80,21 +85,26 @@ public final class LibvirtConnection implements AutoCloseable {
 
   /// The hypervisor's version: a million for the major, a thousand for the minor, and the release.
   public long version() throws LibvirtException {
-    MemorySegment connection = pointer();
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment version = arena.allocate(ValueLayout.JAVA_LONG);
-      library.number(Call.VERSION, connection, version);
-      return version.get(ValueLayout.JAVA_LONG, 0);
-    }
+    return version(Call.VERSION);
   }
 
   /// The version of the libvirt daemon, encoded like [#version].
   public long libraryVersion() throws LibvirtException {
+    return version(Call.LIBRARY_VERSION);
+  }
+
+  private long version(Call call) throws LibvirtException {
     MemorySegment connection = pointer();
+    Long known = versions.get(call);
+    if (known != null) {
+      return known;
+    }
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment version = arena.allocate(ValueLayout.JAVA_LONG);
-      library.number(Call.LIBRARY_VERSION, connection, version);
-      return version.get(ValueLayout.JAVA_LONG, 0);
+      MemorySegment result = arena.allocate(ValueLayout.JAVA_LONG);
+      library.number(call, connection, result);
+      long version = result.get(ValueLayout.JAVA_LONG, 0);
+      versions.put(call, version);
+      return version;
     }
   }
 
@@ -143,22 +153,45 @@ public final class LibvirtConnection implements AutoCloseable {
 
   /// The names of all domains, running or off, by their UUIDs.
   public Map<String, String> domainNames() throws LibvirtException {
+    Map<String, String> names = new LinkedHashMap<>();
+    visitDomains(Listed.ALL, domain -> names.put(domain.uuid(), domain.name()));
+    return names;
+  }
+
+  /// `virConnectListAllDomainsFlags`
+  public enum Listed {
+    ALL(0),
+    PERSISTENT(1 << 2),
+    WITH_MANAGED_SAVE(1 << 8);
+
+    private final int flags;
+
+    Listed(int flags) {
+      this.flags = flags;
+    }
+  }
+
+  /// Uses a domain, which is valid only during the call.
+  public interface DomainVisitor {
+    void visit(LibvirtDomain domain) throws LibvirtException;
+  }
+
+  /// Lists domains with one request.
+  public void visitDomains(Listed which, DomainVisitor visitor) throws LibvirtException {
     MemorySegment connection = pointer();
     List<LibvirtDomain> domains = new ArrayList<>();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment array = arena.allocate(ValueLayout.ADDRESS);
-      int count = library.number(Call.DOMAINS, connection, array, 0);
+      int count = library.number(Call.DOMAINS, connection, array, which.flags);
       MemorySegment entries =
           array.get(ValueLayout.ADDRESS, 0).reinterpret(count * ValueLayout.ADDRESS.byteSize());
       for (int i = 0; i < count; i++) {
         domains.add(new LibvirtDomain(library, entries.getAtIndex(ValueLayout.ADDRESS, i)));
       }
       library.invoke(Call.FREE, entries);
-      Map<String, String> names = new LinkedHashMap<>();
       for (LibvirtDomain domain : domains) {
-        names.put(domain.uuid(), domain.name());
+        visitor.visit(domain);
       }
-      return names;
     } finally {
       domains.forEach(LibvirtDomain::close);
     }

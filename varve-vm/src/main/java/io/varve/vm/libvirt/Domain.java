@@ -74,9 +74,12 @@ record Domain(String name, String uri, LibvirtConnection connection, LibvirtDoma
 
   /// See [io.varve.engine.vm.StoredVm#isSavedToFile].
   boolean isSavedToFile() throws LibvirtException, VmException {
-    return !calls.hasManagedSave()
-        && (calls.isStoppedBySave()
-            || (!calls.hasRun() && DomainLog.endsInSave(uri, name, calls.uuid())))
+    return !calls.hasManagedSave() && isSavedToFile(calls.hasRun());
+  }
+
+  /// The same for a domain that has no managed save.
+  boolean isSavedToFile(boolean hasRun) throws LibvirtException, VmException {
+    return (hasRun ? calls.isStoppedBySave() : DomainLog.endsInSave(uri, name, calls.uuid()))
         && !DomainLog.endsInRestore(uri, name);
   }
 

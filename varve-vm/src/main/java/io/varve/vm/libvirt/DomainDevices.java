@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.DefinedVm;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.ManagedSave;
@@ -40,15 +41,15 @@ record DomainDevices(Domain domain) {
     boolean autostart = domain.calls().autostart() || reading.defersAutostart;
     try {
       List<FirmwareStore> stores = domain.firmware(reading.guest.root());
+      boolean stopped = off && description.managedSave() == null;
+      boolean hasRun = !stopped || domain.calls().hasRun();
       return new Survey(
           description,
-          new Survey.Firmware(stores, DefinedFiles.in(stores), !off || domain.hasRun()),
+          new Survey.Firmware(stores, DefinedFiles.in(stores), hasRun),
           autostart,
           !snapshots.isEmpty(),
-          off && domain.isSavedToFile(),
-          off && description.managedSave() == null
-              ? BootDefinition.matcher(domain, reading.guest, autostart)
-              : _ -> false);
+          stopped && domain.isSavedToFile(hasRun),
+          stopped ? BootDefinition.matcher(domain, reading.guest, autostart) : _ -> false);
     } catch (LibvirtException | VmException _) {
       // A listing does not need these parts. A caller that does asks again, and gets the failure.
       return new Survey(description, null, autostart, !snapshots.isEmpty(), true, _ -> false);
@@ -105,6 +106,17 @@ record DomainDevices(Domain domain) {
     return domain.calls().persistent()
         ? Optional.of(new StoredDefinition(domain).read())
         : Optional.empty();
+  }
+
+  /// For a persistent domain.
+  DefinedVm defined(boolean hasManagedSave) throws LibvirtException {
+    Definition stored = new StoredDefinition(domain).read();
+    Optional<Definition> saved =
+        hasManagedSave ? new SavedDefinition(domain).read() : Optional.empty();
+    return new DefinedVm(
+        new VmIdentity(domain.calls().uuid(), domain.name()),
+        references(Optional.of(stored), saved),
+        served(saved.orElse(stored)));
   }
 
   List<DiskReference> references() throws LibvirtException {

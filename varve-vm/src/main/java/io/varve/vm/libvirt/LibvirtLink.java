@@ -2,6 +2,7 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.Comparison;
+import io.varve.engine.vm.DefinedVm;
 import io.varve.engine.vm.DiskClient;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.RunningVm;
@@ -10,7 +11,6 @@ import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
-import io.varve.engine.vm.VmLink.DomainFile;
 import io.varve.engine.vm.VmLink.StoragePool;
 import io.varve.engine.vm.VmNetwork;
 import io.varve.ffi.libvirt.LibvirtConnection;
@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 
 /// Reaches domains of libvirt: `libvirt:shop`, or `libvirt:qemu:///session#shop` for another
 /// libvirt than the system's ([DomainAddress]).
@@ -161,10 +162,10 @@ public final class LibvirtLink implements VmLink {
   }
 
   @Override
-  public List<DomainFile> definedFiles(String where) throws VmException {
+  public List<DefinedVm> definedVms(String where, Predicate<String> ids) throws VmException {
     String uri = DomainAddress.parse(where).uri();
     return list(
-        where, "domains", connection -> new DaemonInventory(uri, connection).definedFiles());
+        where, "domains", connection -> new DaemonInventory(uri, connection).definedVms(ids));
   }
 
   @Override

@@ -35,6 +35,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Ensures that stopped VMs can still start. It maintains two invariants: their stored definitions
@@ -101,7 +102,7 @@ public final class Definitions {
     for (ResolvedDisk disk : idle) {
       drift().requireNoOverlay(disk);
     }
-    for (RegisteredVm entry : defined(connector.view().defining(idle))) {
+    for (RegisteredVm entry : defined(connector.view().naming(idle))) {
       visit(
           entry,
           idle,
@@ -124,7 +125,7 @@ public final class Definitions {
   /// reverted: a crash can then cause a needless change of the ID, but never a missed one.
   public void renewGenerationIds(List<ResolvedDisk> disks) throws IOException {
     List<ResolvedDisk> idle = anyDefined() ? idle(disks) : List.of();
-    for (RegisteredVm entry : defined(connector.view().defining(idle))) {
+    for (RegisteredVm entry : defined(connector.view().naming(idle))) {
       if (!entry.isMirrored()) {
         visit(entry, idle, vm -> renewGenerationId(vm.vm(), idle));
       }
@@ -273,19 +274,17 @@ public final class Definitions {
     }
   }
 
-  /// Removes the backing files of a family's disks from definitions, since merges delete them.
-  public void dropBackingFiles(PoolDirectory poolDir, UUID family) throws IOException {
-    if (!poolDir.virtual() || !anyDefined()) {
+  /// Removes the backing files of these disks from definitions, since merges delete them.
+  public void dropBackingFiles(List<ResolvedDisk> disks) throws IOException {
+    if (disks.stream().noneMatch(disk -> disk.poolDir().virtual()) || !anyDefined()) {
       return;
     }
-    List<ResolvedDisk> disks =
-        context.read(tx -> tx.disksOfFamily(family)).stream()
-            .map(disk -> new ResolvedDisk(poolDir, disk))
-            .toList();
+    Set<UUID> families =
+        disks.stream().map(disk -> disk.disk().family()).collect(Collectors.toSet());
     List<ResolvedDisk> idle = idle(disks);
     for (RegisteredVm entry : defined(connector.view().naming(disks))) {
       if (mayNameFiles(entry, idle)) {
-        visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family::equals));
+        visit(entry, idle, vm -> dropBackingFiles(vm.vm(), families::contains));
       }
     }
   }

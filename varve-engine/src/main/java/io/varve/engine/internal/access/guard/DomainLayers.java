@@ -78,7 +78,7 @@ public final class DomainLayers {
     vms.forEach(vm -> registered.add(Objects.requireNonNullElse(vm.id(), vm.guestAddress())));
     for (String daemon : daemons(vms)) {
       try {
-        for (DomainFile file : VmConnector.definedFiles(daemon)) {
+        for (DomainFile file : VmConnector.definedFiles(context, daemon)) {
           String address = VmConnector.addressBeside(daemon, file.vm().name());
           add(file, address, registered.contains(file.vm().id()) || registered.contains(address));
         }

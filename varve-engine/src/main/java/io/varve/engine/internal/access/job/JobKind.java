@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.access.job;
 
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.JobRow;
 import java.io.IOException;
+import java.util.Set;
+import java.util.UUID;
 
 /// The implementation of one kind of job. A job can be killed or paused at any point. It is then
 /// called again from the start, and must determine from the files where to resume.
@@ -16,6 +20,12 @@ public interface JobKind {
   ///   [io.varve.image.ImageInUseException] has the same effect
   /// @throws IOException on other errors, which fail the job until upkeep or a user retries it
   void run(JobRun run) throws IOException;
+
+  /// The disks of the job's family whose chains contain no layer that it changes. Their VMs are not
+  /// contacted.
+  default Set<UUID> unaffectedDisks(CatalogTx tx, JobRow job) {
+    return Set.of();
+  }
 
   /// Frees the data that a cancelled job has copied, and reports it through [JobRun#freed].
   default void cancelled(JobRun run) throws IOException {}

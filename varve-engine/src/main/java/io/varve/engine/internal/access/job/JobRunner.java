@@ -6,6 +6,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.access.attach.OwnerRows;
@@ -39,6 +40,7 @@ import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Runs jobs in the caller's thread.
@@ -209,15 +211,16 @@ public final class JobRunner {
     try {
       poolDir.requirePresent();
       owners.requireNoFileMoving(row.pool(), row.family());
-      refresh.prepare(poolDir, row.family());
+      Set<UUID> unaffected = unaffectedDisks(row);
+      refresh.prepare(poolDir, row.family(), unaffected);
       forgetOtherCopies(row);
       try (SaveRecords.Update _ = new SaveRecords(context).around(Map.of(row.family(), poolDir))) {
         InterruptedCopies.freeLeaks(context, run);
         kind.run(run);
       }
-      refresh.merged(poolDir, row.family());
+      refresh.merged(poolDir, row.family(), unaffected);
       if (!run.row().family().equals(row.family())) {
-        refresh.merged(poolDir, run.row().family());
+        refresh.merged(poolDir, run.row().family(), unaffected);
       }
       return end(run, JobState.DONE, run.args().textOrNull(EndedJobs.NOTE));
     } catch (JobStoppedException _) {
@@ -236,6 +239,20 @@ public final class JobRunner {
       // A full file system may be temporary, so the job waits and keeps its progress.
       return end(run, lacksSpace(e) ? JobState.WAITING : JobState.FAILED, Problems.reason(e));
     }
+  }
+
+  /// The disks whose chains a job may change, in the current layer tree.
+  public Set<UUID> affectedDisks(JobRow row) {
+    Set<UUID> unaffected = unaffectedDisks(row);
+    return context.read(tx -> tx.disksOfFamily(row.family())).stream()
+        .map(DiskRow::id)
+        .filter(disk -> !unaffected.contains(disk))
+        .collect(Collectors.toSet());
+  }
+
+  private Set<UUID> unaffectedDisks(JobRow row) {
+    JobKind kind = kinds.get(row.kind());
+    return kind == null ? Set.of() : context.read(tx -> kind.unaffectedDisks(tx, row));
   }
 
   /// This job may change or free what another has copied, if that has failed or has the same

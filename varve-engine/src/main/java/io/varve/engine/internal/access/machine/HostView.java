@@ -2,10 +2,12 @@
 package io.varve.engine.internal.access.machine;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.access.machine.HostSlots.Slot;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.vm.DefinedVm;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDescription;
@@ -22,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// What the hypervisors have reported about the registered VMs during this command (ADR 59).
@@ -48,36 +49,20 @@ public final class HostView {
     }
   }
 
-  /// The entries of one VM. A change removes the slot, which also discards a read in progress.
-  private static final class Slot {
-    private volatile @Nullable Observation observation;
-
-    /// The paths in its stored definition and its managed save, and the IDs of their disks.
-    private volatile @Nullable Set<Object> named;
-  }
-
-  private record Slots(Map<String, Slot> byName) {}
-
   private final Context context;
   private final VmConnector connector;
   private final OwnFiles files;
+  private final HostSlots slots;
 
   HostView(Context context, VmConnector connector) {
     this.context = context;
     this.connector = connector;
     this.files = new OwnFiles(context);
-  }
-
-  private Map<String, Slot> slots() {
-    return context.cache().get(Slots.class, () -> new Slots(new ConcurrentHashMap<>())).byName;
-  }
-
-  private Slot slot(RegisteredVm vm) {
-    return slots().computeIfAbsent(vm.name(), _ -> new Slot());
+    this.slots = new HostSlots(context);
   }
 
   public void invalidate(String vm) {
-    slots().remove(vm);
+    slots.invalidate(vm);
   }
 
   /// The connected VMs, by name.
@@ -93,7 +78,7 @@ public final class HostView {
 
   /// Null if the VM has not been read, or has changed since.
   public @Nullable Observation cached(RegisteredVm vm) {
-    Observation known = slot(vm).observation;
+    Observation known = slots.of(vm).observation;
     return known != null
             && context.read(tx ->
                 known.disks.values().stream()
@@ -111,7 +96,7 @@ public final class HostView {
   /// Reads a VM now. Writes nothing.
   public Observation read(RegisteredVm vm) throws IOException {
     invalidate(vm.name());
-    Slot slot = slot(vm);
+    Slot slot = slots.of(vm);
     try (VmSession guest = connector.hypervisor(vm)) {
       Survey survey = guest.vm().survey();
       VmDescription description = survey.description();
@@ -141,54 +126,31 @@ public final class HostView {
   }
 
   /// The VMs whose stored definition or managed save names a layer of one of these disks, also as a
-  /// backing file.
+  /// backing file, or gets one from a server. Adds the VMs that are recorded with one of the disks,
+  /// and those that cannot be read.
   ///
   /// @param disks if their active layers have been deleted, those are recognized by their paths
   public List<RegisteredVm> naming(List<ResolvedDisk> disks) throws IOException {
+    if (disks.isEmpty()) {
+      return List.of();
+    }
     Set<Object> wanted = new HashSet<>();
     for (ResolvedDisk disk : disks) {
-      wanted.add(disk.disk().id());
+      wanted.addAll(List.of(disk.disk().id(), disk.address(), disk.disk().name()));
       wanted.add(disk.poolDir().file(PoolDirectory.fileName(disk.disk().activeLayer())));
     }
-    return select(disks, vm -> vm.hasDefinition() && !Collections.disjoint(wanted, named(vm)));
-  }
-
-  /// The VMs that have the active layer of one of these disks as a file, or that get one from a
-  /// server, or that are [#naming] one.
-  public List<RegisteredVm> defining(List<ResolvedDisk> disks) throws IOException {
-    Set<Object> wanted = new HashSet<>();
-    disks.forEach(
-        disk -> wanted.addAll(List.of(disk.disk().id(), disk.address(), disk.disk().name())));
-    return select(
-        disks,
-        vm -> {
-          if (!vm.hasDefinition()) {
-            return false;
-          }
-          // A new active layer does not change which disks a VM has.
-          Observation known = slot(vm).observation;
-          Observation seen = known == null ? read(vm) : known;
-          return seen.disks.values().stream().anyMatch(disk -> wanted.contains(disk.disk().id()))
-              || seen.description().served().stream().anyMatch(disk -> wanted.contains(disk.name()))
-              || !Collections.disjoint(wanted, named(vm));
-        });
-  }
-
-  private interface Filter {
-    boolean accepts(RegisteredVm vm) throws IOException;
-  }
-
-  /// Adds the VMs that are recorded with one of the disks, and those that cannot be read.
-  private List<RegisteredVm> select(List<ResolvedDisk> disks, Filter filter) throws IOException {
     Set<String> recorded = new HashSet<>();
     connector
         .catalog()
         .having(disks.stream().map(disk -> disk.disk().id()).toList())
         .forEach(vm -> recorded.add(vm.name()));
+    List<RegisteredVm> vms = vms();
+    slots.readMissingDefinitions(vms.stream().filter(vm -> !recorded.contains(vm.name())).toList());
     List<RegisteredVm> selected = new ArrayList<>();
-    for (RegisteredVm vm : disks.isEmpty() ? List.<RegisteredVm>of() : vms()) {
+    for (RegisteredVm vm : vms) {
       try {
-        if (recorded.contains(vm.name()) || filter.accepts(vm)) {
+        if (recorded.contains(vm.name())
+            || (vm.hasDefinition() && !Collections.disjoint(wanted, named(vm)))) {
           selected.add(vm);
         }
       } catch (VmException _) {
@@ -200,18 +162,30 @@ public final class HostView {
   }
 
   private Set<Object> named(RegisteredVm vm) throws IOException {
-    Slot slot = slot(vm);
+    Slot slot = slots.of(vm);
     Set<Object> named = slot.named;
-    if (named == null) {
-      named = new HashSet<>();
-      for (DiskReference reference : references(vm)) {
-        add(reference.disk().file(), named);
-        for (Path backing : reference.backingFiles()) {
-          add(backing, named);
-        }
-      }
-      slot.named = named;
+    if (named != null) {
+      return named;
     }
+    DefinedVm defined = slot.defined;
+    List<DiskReference> references;
+    List<ServedDisk> served;
+    if (defined == null) {
+      VmDescription description = of(vm).description();
+      references = description.references();
+      served = description.served();
+    } else {
+      references = defined.references();
+      served = defined.served();
+    }
+    named = new HashSet<>(served.stream().map(ServedDisk::name).toList());
+    for (DiskReference reference : references) {
+      add(reference.disk().file(), named);
+      for (Path backing : reference.backingFiles()) {
+        add(backing, named);
+      }
+    }
+    slot.named = named;
     return named;
   }
 
@@ -220,17 +194,6 @@ public final class HostView {
     LayerRow layer = files.layer(file);
     if (layer != null) {
       named.add(layer.disk());
-    }
-  }
-
-  /// Does not read the live definition, which lists the whole chain and is much larger.
-  private List<DiskReference> references(RegisteredVm vm) throws IOException {
-    Observation known = cached(vm);
-    if (known != null) {
-      return known.description().references();
-    }
-    try (VmSession guest = connector.hypervisor(vm)) {
-      return guest.vm().references();
     }
   }
 }

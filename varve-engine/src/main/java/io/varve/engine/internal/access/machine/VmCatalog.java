@@ -316,6 +316,12 @@ public final class VmCatalog {
 
   /// The name under which this home reaches a VM; empty if it does not.
   public Optional<String> name(UUID id) throws IOException {
+    for (VmConnection vm : connections.cached()) {
+      if (id.equals(vm.id())
+          && connections.find(vm.name()).filter(now -> id.equals(now.id())).isPresent()) {
+        return Optional.of(vm.name());
+      }
+    }
     return connections.all().stream()
         .filter(vm -> id.equals(vm.id()))
         .map(VmConnection::name)

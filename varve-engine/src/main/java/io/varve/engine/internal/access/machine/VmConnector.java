@@ -82,9 +82,13 @@ public final class VmConnector {
     return VmLinks.diskClients(text);
   }
 
-  /// See [io.varve.engine.vm.VmLink#definedFiles].
-  public static List<DomainFile> definedFiles(String address) throws VmException {
-    return VmLinks.of(address).definedFiles(address.substring(address.indexOf(':') + 1));
+  /// The files in all stored definitions of the hypervisor that an address refers to.
+  public static List<DomainFile> definedFiles(Context context, String address) throws IOException {
+    return new HostSlots(context)
+        .readDefinitions(address, _ -> true).stream()
+            .flatMap(
+                vm -> vm.references().stream().map(each -> new DomainFile(vm.identity(), each)))
+            .toList();
   }
 
   /// See [io.varve.engine.vm.VmLink#storagePools].

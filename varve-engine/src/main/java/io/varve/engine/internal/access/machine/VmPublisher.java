@@ -8,10 +8,8 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.view.Mirrors;
 import java.io.IOException;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -87,10 +85,8 @@ public final class VmPublisher {
   /// Gives a connection the id of the rows that describe the same VM, or else a new one. Two VMs
   /// may share a disk, so one common disk is not enough.
   private VmConnection identify(VmConnection vm, List<RecordedDisk> disks) throws IOException {
-    Set<@Nullable UUID> claimed = new HashSet<>();
-    connections.all().forEach(each -> claimed.add(each.id()));
     for (VmRow row : rows.having(disks)) {
-      if (!claimed.contains(row.id())
+      if (catalog.name(row.id()).isEmpty()
           && (row.name().equals(vm.name())
               || (!row.removed() && row.layout().equals(VmRows.layout(disks)))
               || (row.identity() != null && row.identity().equals(vm.identity())))) {

@@ -35,6 +35,7 @@ import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.stream.Stream;
@@ -142,6 +143,11 @@ public final class FlattenJob implements JobKind {
             "Delete those snapshots first.");
       }
     }
+  }
+
+  @Override
+  public Set<UUID> unaffectedDisks(CatalogTx tx, JobRow job) {
+    return JobLayers.unaffectedDisks(tx, job);
   }
 
   @Override

@@ -8,6 +8,7 @@ import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.MergeRange;
 import io.varve.engine.internal.store.tree.Plan;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -28,6 +29,24 @@ public final class JobLayers {
   /// True for a merge or a flatten that has nothing left to move.
   public static boolean isObsolete(CatalogTx tx, JobRow job) {
     return Set.of(MergeJob.NAME, FlattenJob.NAME).contains(job.kind()) && of(tx, job).isEmpty();
+  }
+
+  /// The disks of a job's family that have no layer above one of its ranges. Empty for a job
+  /// without ranges, which may have been interrupted before it updated the VMs.
+  static Set<UUID> unaffectedDisks(CatalogTx tx, JobRow job) {
+    List<MergeRange> ranges = of(tx, job);
+    if (ranges.isEmpty()) {
+      return Set.of();
+    }
+    Family tree = Family.of(tx.layersOfFamily(job.family()));
+    Set<UUID> above = new HashSet<>();
+    ranges.forEach(range -> above.addAll(tree.branch(range.top().id())));
+    Set<UUID> disks = new HashSet<>();
+    tree.layers().forEach(layer -> disks.add(layer.disk()));
+    tree.layers().stream()
+        .filter(layer -> above.contains(layer.id()))
+        .forEach(layer -> disks.remove(layer.disk()));
+    return disks;
   }
 
   private static List<MergeRange> merged(CatalogTx tx, UUID family, Args args) {

@@ -101,6 +101,11 @@ public record MergeJob(
   }
 
   @Override
+  public Set<UUID> unaffectedDisks(CatalogTx tx, JobRow job) {
+    return JobLayers.unaffectedDisks(tx, job);
+  }
+
+  @Override
   public void run(JobRun job) throws IOException {
     punchFirst.run(job, () -> plan(job));
     for (int round = 0; round < MAX_ROUNDS; round++) {

@@ -131,16 +131,10 @@ record CloneOrigins(Context context, VmCatalog catalog) {
   /// See [io.varve.engine.CloneLifecycle#origins].
   SortedMap<String, VmOrigin> all() throws IOException {
     Map<UUID, List<RecordedDisk>> recorded = catalog.recordedDisks();
-    Map<UUID, String> names = new HashMap<>();
+    Map<UUID, String> names = catalog.connected();
     Map<UUID, String> owners = new HashMap<>();
-    for (Map.Entry<UUID, List<RecordedDisk>> vm : recorded.entrySet()) {
-      catalog
-          .listedName(vm.getKey())
-          .ifPresent(name -> {
-            names.put(vm.getKey(), name);
-            vm.getValue().forEach(disk -> owners.put(disk.id(), name));
-          });
-    }
+    names.forEach((id, name) ->
+        recorded.getOrDefault(id, List.of()).forEach(disk -> owners.put(disk.id(), name)));
     SortedMap<String, VmOrigin> origins = new TreeMap<>();
     names.forEach((id, name) -> {
       List<DiskRow> disks =

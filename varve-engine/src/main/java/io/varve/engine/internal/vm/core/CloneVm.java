@@ -269,11 +269,14 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// Completes the registration of a clone.
   void recordDisks(String clone, List<String> addresses, boolean defined) throws IOException {
     step("record");
-    connector.catalog().recordDisks(clone, addresses);
     if (defined) {
-      // Connecting records its UUID, which identifies it after a rename.
-      connector.writer(clone).close();
+      // Its UUID identifies it after a rename. It comes first, because the rows include it.
+      RegisteredVm entry = connector.catalog().require(clone);
+      try (VmSession domain = VmConnector.hypervisor(clone, entry.guestAddress())) {
+        connector.identify(entry, domain.vm().identity());
+      }
     }
+    connector.catalog().recordDisks(clone, addresses);
   }
 
   /// @param merge false leaves the merge queued, which a layer with only one clone gets

@@ -136,7 +136,7 @@ record DefinitionRevert(Context context, VmConnector connector, GivenDisks given
   }
 
   private void requireUnused(Machine machine, ResolvedDisk disk) throws IOException {
-    for (RegisteredVm other : connector.view().defining(List.of(disk))) {
+    for (RegisteredVm other : connector.view().vms()) {
       if (!other.name().equals(machine.name()) && has(other, disk)) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,

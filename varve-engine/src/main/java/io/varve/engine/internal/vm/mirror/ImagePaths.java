@@ -53,7 +53,7 @@ final class ImagePaths {
   /// @param address of any VM of the hypervisor
   ImagePaths(Context context, String address) throws IOException {
     this.context = context;
-    this.defined = VmConnector.definedFiles(address);
+    this.defined = VmConnector.definedFiles(context, address);
     for (StoragePool pool : VmConnector.storagePools(address)) {
       storagePools.add(real(pool.directory()));
       if (!pool.restored()) {

@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -27,26 +28,31 @@ public record ChainRefresh(Context context, VmConnector connector, Definitions d
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
   @Override
-  public void prepare(PoolDirectory poolDir, UUID family) throws IOException {
-    List<ResolvedDisk> disks =
-        context.read(tx -> tx.disksOfFamily(family)).stream()
-            .map(disk -> new ResolvedDisk(poolDir, disk))
-            .toList();
+  public void prepare(PoolDirectory poolDir, UUID family, Set<UUID> unaffected) throws IOException {
+    List<ResolvedDisk> disks = disks(poolDir, family, unaffected);
     definitions.requireNotMigrating(disks);
     definitions.requireNoPausedGuest(disks);
-    definitions.dropBackingFiles(poolDir, family);
+    definitions.dropBackingFiles(disks);
+  }
+
+  private List<ResolvedDisk> disks(PoolDirectory poolDir, UUID family, Set<UUID> except) {
+    return context.read(tx -> tx.disksOfFamily(family)).stream()
+        .filter(disk -> !except.contains(disk.id()))
+        .map(disk -> new ResolvedDisk(poolDir, disk))
+        .toList();
   }
 
   /// Running VMs reopen their chains, which frees the space of deleted layers. libvirt cannot do
   /// that without a pause, so the command refreshes its VMs after its last job.
   @Override
-  public void merged(PoolDirectory poolDir, UUID family) throws IOException {
+  public void merged(PoolDirectory poolDir, UUID family, Set<UUID> unaffected) throws IOException {
+    List<ResolvedDisk> disks = disks(poolDir, family, unaffected);
     // A VM may have been saved while the job ran.
-    definitions.dropBackingFiles(poolDir, family);
+    definitions.dropBackingFiles(disks);
     if (poolDir.virtual()
         && (!connector.writers().rows().local(poolDir.row().id()).isEmpty()
             || !connector.view().vms().isEmpty())) {
-      for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
+      for (DiskRow disk : disks.stream().map(ResolvedDisk::disk).toList()) {
         try {
           refresh(poolDir, disk);
         } catch (IOException | VarveException e) {
@@ -61,7 +67,7 @@ public record ChainRefresh(Context context, VmConnector connector, Definitions d
 
   /// Like [#merged], for one disk after a job that ran on another host.
   public void mergedElsewhere(PoolDirectory poolDir, DiskRow disk) throws IOException {
-    definitions.dropBackingFiles(poolDir, disk.family());
+    definitions.dropBackingFiles(disks(poolDir, disk.family(), Set.of()));
     refresh(poolDir, disk);
   }
 

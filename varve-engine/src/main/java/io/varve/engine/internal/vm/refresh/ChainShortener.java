@@ -14,6 +14,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 
 /// Runs the postponed merges of disks that are near libvirt's limit, and refreshes their chains, so
@@ -32,8 +33,9 @@ public record ChainShortener(
         }
       }
       if (!queued.isEmpty()) {
+        Set<UUID> affected = chains.disksOfJobs(queued);
         jobs.runAll(job -> queued.contains(job.id()));
-        chains.refreshDue(chains.disksOfJobs(queued));
+        chains.refreshDue(affected);
       }
     } catch (CancelledException e) {
       throw e;

@@ -93,16 +93,12 @@ public record StaleChains(
     refresh(disks, Set.of());
   }
 
-  /// The disks whose chains these jobs may change. A flatten moves some to another family.
-  public Set<UUID> disksOfJobs(List<UUID> jobs) {
-    return context.read(tx ->
-        jobs.stream()
-            .flatMap(id -> tx.job(id).stream())
-            .map(JobRow::family)
-            .distinct()
-            .flatMap(family -> tx.disksOfFamily(family).stream())
-            .map(DiskRow::id)
-            .collect(Collectors.toSet()));
+  /// The disks whose chains these jobs may change. Call it before they run: a flatten moves some to
+  /// another family.
+  public Set<UUID> disksOfJobs(List<UUID> ids) {
+    return context.read(tx -> ids.stream().flatMap(id -> tx.job(id).stream()).toList()).stream()
+        .flatMap(job -> jobs.affectedDisks(job).stream())
+        .collect(Collectors.toSet());
   }
 
   private boolean refresh(Set<UUID> disks, Set<UUID> urgent) throws IOException {
