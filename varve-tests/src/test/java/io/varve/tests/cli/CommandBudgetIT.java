@@ -128,7 +128,7 @@ class CommandBudgetIT {
           .as("command %d", i)
           .isBetween(1L, alone.get(i).flushes + 2);
     }
-    assertThat(alone.getLast().definitions).as("a revert").isBetween(1L, 32L);
+    assertThat(alone.getLast().definitions).as("a revert").isBetween(1L, 30L);
   }
 
   @Test

@@ -36,8 +36,8 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.vm.DiskReference;
-import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -226,8 +226,9 @@ record RevertChecks(
   private List<MachineDisk> atNextStart(Machine machine) throws IOException {
     List<MachineDisk> next = new ArrayList<>();
     try (VmSession guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
+      VmDescription description = guest.vm().describe();
       for (MachineDisk disk : machine.disks()) {
-        List<String> devices = storedDevices(guest.vm(), disk);
+        List<String> devices = storedDevices(description, disk);
         if (devices.isEmpty()) {
           throw new RefusedException(
               ProblemCode.VM_REFUSED,
@@ -241,7 +242,7 @@ record RevertChecks(
     return next;
   }
 
-  private List<String> storedDevices(RunningVm vm, MachineDisk disk) throws IOException {
+  private List<String> storedDevices(VmDescription vm, MachineDisk disk) throws IOException {
     List<String> devices = new ArrayList<>();
     for (DiskReference reference : vm.references()) {
       Path file = reference.disk().file();

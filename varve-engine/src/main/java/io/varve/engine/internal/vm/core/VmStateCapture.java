@@ -27,6 +27,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -175,12 +176,17 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
       List<ResolvedDisk> disks,
       List<UUID> snapshots)
       throws IOException {
+    Map<UUID, String> served = known == null ? Map.of() : servedFiles.devices(known);
+    List<VmDisk> files = known == null ? List.of() : known.disks();
     List<StateRecord.Member> members = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
       ResolvedDisk disk = disks.get(i);
       members.add(
           new StateRecord.Member(
-              disk.poolDir().row().id(), disk.disk().id(), snapshots.get(i), device(known, disk)));
+              disk.poolDir().row().id(),
+              disk.disk().id(),
+              snapshots.get(i),
+              device(served, files, disk)));
     }
     String program = known == null ? null : known.program();
     return new VmMembership(context)
@@ -201,16 +207,15 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
         : disk.poolDir().file(Layers.active(context, disk.disk()));
   }
 
-  private String device(@Nullable RunningVm known, ResolvedDisk disk) throws IOException {
-    if (known != null) {
-      String served = servedFiles.devices(known).get(disk.disk().id());
-      if (served != null) {
-        return served;
-      }
-      for (VmDisk each : known.disks()) {
-        if (Files.exists(each.file()) && Files.isSameFile(each.file(), file(disk))) {
-          return each.device();
-        }
+  private String device(Map<UUID, String> served, List<VmDisk> files, ResolvedDisk disk)
+      throws IOException {
+    String device = served.get(disk.disk().id());
+    if (device != null) {
+      return device;
+    }
+    for (VmDisk each : files) {
+      if (Files.exists(each.file()) && Files.isSameFile(each.file(), file(disk))) {
+        return each.device();
       }
     }
     return "";
