@@ -31,21 +31,18 @@ public final class Qcow2Intake {
     this.layer = layer;
   }
 
-  /// True if clusters can be copied verbatim between these layers: they have the same cluster size,
-  /// no encryption and no external data file. Either may have subclusters.
-  public static boolean compatible(Qcow2Layer one, Qcow2Layer other) {
-    return isPlain(one) && isPlain(other) && one.clusterSize() == other.clusterSize();
-  }
-
-  private static boolean isPlain(Qcow2Layer layer) {
+  /// True if data can be copied verbatim to and from this layer: it has no encryption and no
+  /// external data file.
+  public static boolean isPlain(Qcow2Layer layer) {
     return layer.mappedStorage() == layer.storage();
   }
 
-  /// Imports data clusters that are contiguous in the other layer's file. Returns the number of
+  /// Imports clusters whose data is contiguous in the other layer's file. Returns the number of
   /// bytes that were reflinked rather than copied.
   ///
   /// @param at cluster aligned
-  /// @param length bytes; the last cluster is taken whole
+  /// @param length bytes; the last cluster is taken whole, so a partial one must come from a layer
+  ///   whose clusters are at least as large
   /// @param host offset in the other layer's file
   public long take(GuestOffset at, long length, Qcow2Layer from, long host) throws IOException {
     return placement().claim(at.bytes(), length, () -> copy(at.bytes(), length, from, host));
@@ -119,7 +116,7 @@ public final class Qcow2Intake {
 
   /// Imports one compressed cluster, and returns its compressed length.
   ///
-  /// @param at cluster aligned; compressed in `from`, by the same method as here
+  /// @param at cluster aligned; compressed in `from`, with the same method and cluster size
   public int takeCompressed(GuestOffset at, Qcow2Layer from) throws IOException {
     byte[] packed = packed(at, from);
     return change(tree -> {

@@ -53,6 +53,12 @@ class LayerMergeTest {
     /// Of those, some have subclusters and some have none.
     final boolean parted;
 
+    /// Merge with [UnitMerge], which encrypted layers need.
+    final boolean byUnits;
+
+    /// Cluster sizes differ by a factor of at most four, and most layers have subclusters.
+    final boolean doubled;
+
     final ImageShape shape;
     final List<MemoryStorage> files = new ArrayList<>();
     final ReferenceDisk reads;
@@ -60,11 +66,14 @@ class LayerMergeTest {
 
     Disk(RandomGenerator random) throws IOException {
       this.random = random;
-      this.uniform = random.nextInt(3) > 0;
+      this.uniform = random.nextBoolean();
+      this.byUnits = !uniform && random.nextInt(4) == 0;
+      this.doubled = !uniform && random.nextBoolean();
       this.parted = uniform && random.nextInt(3) > 0;
       this.shape =
-          uniform
-              ? new ImageShape(3, random.nextInt(parted ? 14 : 12, 17), random.nextInt(3, 5), false)
+          uniform || doubled
+              ? new ImageShape(
+                  3, random.nextInt(parted || doubled ? 14 : 12, 17), random.nextInt(3, 5), false)
               : ImageShape.random(random);
       this.reads = new ReferenceDisk(size());
       int layers = random.nextInt(2, 6);
@@ -82,7 +91,7 @@ class LayerMergeTest {
         reads.resize(uniform ? Math.ceilDiv(size(), shape.cluster()) * shape.cluster() : size());
       }
       MemoryStorage file = new MemoryStorage("layer" + files.size());
-      ImageShape own = uniform ? ownShape() : ImageShape.random(random);
+      ImageShape own = uniform || doubled ? ownShape() : ImageShape.random(random);
       if (!files.isEmpty() && own.version() < 3) {
         own = new ImageShape(3, own.clusterBits(), own.refcountOrder(), false);
       }
@@ -101,8 +110,9 @@ class LayerMergeTest {
     }
 
     private ImageShape ownShape() {
-      boolean extended = parted && random.nextInt(3) > 0;
-      return new ImageShape(3, shape.clusterBits(), shape.refcountOrder(), extended);
+      boolean extended = (parted || doubled) && random.nextInt(3) > 0;
+      int bits = shape.clusterBits() + (doubled ? random.nextInt(3) : 0);
+      return new ImageShape(3, bits, shape.refcountOrder(), extended);
     }
 
     private void change(Chain chain, Qcow2Layer top) throws IOException {
@@ -179,7 +189,7 @@ class LayerMergeTest {
     Chain whole = disk.chain(disk.files, -1);
     List<Qcow2Layer> run = run(whole, count);
     long beneath = lowest == 0 ? 0 : whole.layers().get(count).size();
-    boolean exact = ClusterMerge.possible(run);
+    boolean exact = ClusterMerge.possible(run) && !disk.byUnits;
     int kept = 0;
     if (exact) {
       KeeperChoice choice = KeeperChoice.of(run, beneath);
@@ -198,7 +208,7 @@ class LayerMergeTest {
     return chain.layers().subList(0, count).stream().map(Qcow2Layer.class::cast).toList();
   }
 
-  @SeededTest(60)
+  @SeededTest(90)
   void showsTheSameAtEveryMomentAndCostsWhatItSaid(RandomGenerator random) throws IOException {
     Disk disk = new Disk(random);
     int lowest = random.nextInt(disk.files.size() - 1);
@@ -319,6 +329,33 @@ class LayerMergeTest {
     }
     assertThat(moved[0]).isEqualTo(total);
     requireSound(disk, disk.files.get(disk.files.size() - 1 - kept), lowest);
+  }
+
+  /// Earlier releases merged layers of different cluster sizes by units.
+  @SeededTest(20)
+  void aMergeResumesFromTheCursorOfAMergeByUnits(RandomGenerator random) throws IOException {
+    Disk disk = new Disk(random);
+    int count = disk.files.size();
+    long[] cursor = new long[1];
+    int[] steps = {random.nextInt(1, 6)};
+    try (Chain chain = disk.chain(disk.files, count - 1)) {
+      UnitMerge.of(chain, run(chain, count), 0)
+          .run(
+              0,
+              (_, _, at) -> {
+                cursor[0] = at;
+                if (--steps[0] == 0) {
+                  throw new CancellationException();
+                }
+              });
+    } catch (CancellationException _) {
+      assertThat(cursor[0]).isPositive();
+    }
+    Merge rest = merge(disk, 0, 0);
+    try (Chain _ = rest.chain()) {
+      rest.work().run(cursor[0], (_, _, _) -> {});
+    }
+    requireSound(disk, disk.files.getLast(), 0);
   }
 
   @SeededTest(20)

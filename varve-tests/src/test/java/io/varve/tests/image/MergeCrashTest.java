@@ -48,13 +48,15 @@ class MergeCrashTest {
     final List<SparseBytes> files = new ArrayList<>();
     final ReferenceDisk reads = new ReferenceDisk(SIZE);
 
-    /// @param shapes one letter a layer: `p`lain, with `s`ubclusters, `h`alf the cluster size
+    /// @param shapes one letter a layer: `p`lain, with `s`ubclusters, `h`alf the cluster size,
+    ///   `d`ouble the cluster size with subclusters
     Disk(String shapes) throws IOException {
       SplittableRandom random = new SplittableRandom(5);
       for (int i = 0; i < shapes.length(); i++) {
         files.add(new SparseBytes());
         char kind = shapes.charAt(i);
-        ImageShape shape = new ImageShape(3, kind == 'h' ? BITS - 1 : BITS, 4, kind == 's');
+        int bits = kind == 'h' ? BITS - 1 : kind == 'd' ? BITS + 1 : BITS;
+        ImageShape shape = new ImageShape(3, bits, 4, kind == 's' || kind == 'd');
         Qcow2Create.create(SparseStorage.of(files.getLast()), shape.options(SIZE));
         try (Chain chain = chain(0, SparseStorage.of(files.getLast()))) {
           for (int write = 0; write < 14; write++) {
@@ -103,7 +105,8 @@ class MergeCrashTest {
     List<Qcow2Layer> run =
         chain.layers().subList(0, count).stream().map(Qcow2Layer.class::cast).toList();
     LayerMerge work = UnitMerge.of(chain, run, SIZE);
-    if (ClusterMerge.possible(run)) {
+    // The layers with half the cluster size select the general merge.
+    if (run.stream().allMatch(layer -> layer.clusterSize() >= CLUSTER)) {
       assertThat(KeeperChoice.of(run, SIZE).possible(keeper)).isTrue();
       work = ClusterMerge.of(run, keeper, SIZE, LayersBelow.from(chain, count));
     }
@@ -121,7 +124,7 @@ class MergeCrashTest {
   @ParameterizedTest
   @CsvSource({
     "ppss,0", "ppss,2", "psps,0", "psps,1", "psps,2", "sssp,0", "sssp,1", "ssss,1", "pppp,2",
-    "phps,0", "shsp,0",
+    "phps,0", "shsp,0", "ppdd,0", "ppdd,2", "ssdd,0", "ssdd,2",
   })
   void aCutMergeChangesNothingAndGoesOn(String shapes, int keeper) throws IOException {
     Disk disk = new Disk(shapes);

@@ -16,10 +16,10 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Merges layers of the same cluster size, cluster by cluster. Data is reflinked or copied by the
-/// kernel, and compressed clusters stay compressed. Clusters whose subclusters come from different
-/// layers are copied in parts ([PartedCluster]). Any layer can be the keeper: the top one in a
-/// merge *up*, or a lower one in a merge *down*.
+/// Merges layers in units of the keeper's clusters. Data is reflinked or copied by the kernel, and
+/// compressed clusters stay compressed. Clusters whose data comes from different layers or places
+/// are copied in parts ([PartedCluster]). Any layer can be the keeper: the top one in a merge *up*,
+/// or a lower one in a merge *down*.
 ///
 /// Compressed clusters are copied in a second pass, when nothing else is appended to the keeper, so
 /// that they are packed without gaps.
@@ -42,7 +42,8 @@ public final class ClusterMerge implements LayerMerge {
   private enum Action {
     COPY,
     COMPRESSED,
-    /// A cluster with a different compression type, which is written uncompressed.
+    /// Data that cannot be copied verbatim, such as a cluster with a different compression type or
+    /// size. It is written uncompressed.
     DECODE,
     ZERO,
     PARTS
@@ -87,27 +88,31 @@ public final class ClusterMerge implements LayerMerge {
     return new ClusterMerge(layers.topFirst(), keeper, beneath, below, Math.min(PIECE, whole));
   }
 
-  /// True if the merge may need to read the backing chain below these layers. A keeper without
-  /// subclusters must fill a whole cluster even if the other layers hold only part of it.
+  /// True if the merge may need to read the backing chain below these layers. A keeper must fill a
+  /// whole cluster if the other layers hold only part of its unit of allocation.
   public static boolean needsBelow(List<Qcow2Layer> topFirst) {
-    boolean parted = topFirst.stream().anyMatch(layer -> hasSubclusters(layer));
-    return parted && !topFirst.stream().allMatch(layer -> hasSubclusters(layer));
+    return topFirst.stream().anyMatch(keeper -> needsBelow(topFirst, keeper));
+  }
+
+  /// Like [#needsBelow(List)], for one keeper.
+  public static boolean needsBelow(List<Qcow2Layer> topFirst, Qcow2Layer keeper) {
+    return topFirst.stream().anyMatch(layer -> layer.subclusterSize() < keeper.subclusterSize());
   }
 
   private static boolean hasSubclusters(Qcow2Layer layer) {
     return layer.subclusterSize() < layer.clusterSize();
   }
 
-  /// True if these layers can be merged cluster by cluster. They need the same cluster size, no
-  /// encryption and no external data file, and any whose size differs from the top layer's must end
-  /// on a cluster boundary. The top layer must be version 3 and, if it has subclusters, have no
+  /// True if these layers can be merged cluster by cluster. They must have no encryption and no
+  /// external data file, and any whose size differs from the top layer's must end on a cluster
+  /// boundary of all layers. The top layer must be version 3 and, if it has subclusters, have no
   /// internal snapshot.
   public static boolean possible(List<Qcow2Layer> topFirst) throws IOException {
     Qcow2Layer top = topFirst.getFirst();
+    int largest = topFirst.stream().mapToInt(Qcow2Layer::clusterSize).max().orElseThrow();
     for (Qcow2Layer layer : topFirst) {
       boolean fits =
-          Qcow2Intake.compatible(top, layer)
-              && (layer.size() == top.size() || layer.size() % layer.clusterSize() == 0);
+          Qcow2Intake.isPlain(layer) && (layer.size() == top.size() || layer.size() % largest == 0);
       if (!fits) {
         return false;
       }
@@ -140,11 +145,17 @@ public final class ClusterMerge implements LayerMerge {
   }
 
   private Piece dataPiece(long at, long length, Answer answer) throws IOException {
+    Qcow2Layer holder = layers.topFirst().get(answer.holder());
     if (answer.kind() == ExtentKind.DATA) {
-      return new Piece(at, Math.min(length, piece), Action.COPY, answer, null);
+      // At the end of the disk, unrelated data follows a smaller cluster in the holder's file.
+      long verbatim = holder.clusterSize() < cluster ? length / cluster * cluster : length;
+      return verbatim == 0
+          ? new Piece(at, length, Action.DECODE, answer, null)
+          : new Piece(at, Math.min(verbatim, piece), Action.COPY, answer, null);
     }
-    String method = layers.topFirst().get(answer.holder()).info().compressionType();
-    boolean same = method.equals(target.info().compressionType());
+    boolean same =
+        holder.clusterSize() == cluster
+            && holder.info().compressionType().equals(target.info().compressionType());
     return new Piece(at, length, same ? Action.COMPRESSED : Action.DECODE, answer, null);
   }
 
@@ -173,7 +184,7 @@ public final class ClusterMerge implements LayerMerge {
     KeeperGrowth growth = new KeeperGrowth(target);
     long moved = 0;
     for (int pass = pass(cursor); pass < 2; pass++) {
-      long start = pass == pass(cursor) ? cursor % span() : 0;
+      long start = pass == pass(cursor) ? offset(cursor) : 0;
       for (Piece piece = next(start); piece != null; piece = next(piece.end())) {
         if (pass == 0) {
           add(growth, piece);
@@ -217,6 +228,13 @@ public final class ClusterMerge implements LayerMerge {
     return (int) (cursor / span());
   }
 
+  /// Earlier releases merged layers of different cluster sizes with a [UnitMerge], whose cursor may
+  /// be inside a cluster.
+  private long offset(long cursor) {
+    long offset = cursor % span();
+    return offset == size ? offset : offset / cluster * cluster;
+  }
+
   private static boolean inPass(Piece piece, int pass) {
     return (piece.action() == Action.COMPRESSED) == (pass == 1);
   }
@@ -235,7 +253,7 @@ public final class ClusterMerge implements LayerMerge {
   @Override
   public void run(long cursor, Listener listener) throws IOException {
     for (int pass = pass(cursor); pass < 2; pass++) {
-      long start = pass == pass(cursor) ? cursor % span() : 0;
+      long start = pass == pass(cursor) ? offset(cursor) : 0;
       for (Piece piece = next(start); piece != null; piece = next(start)) {
         start = piece.end();
         if (inPass(piece, pass)) {

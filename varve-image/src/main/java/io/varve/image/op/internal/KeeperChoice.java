@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.util.List;
 
 /// Determines which layers of a [ClusterMerge] can be the keeper, and how much data each choice
-/// would copy, in one pass over their indexes.
+/// would copy, in one pass over their indexes for each cluster size among them.
 public final class KeeperChoice {
   private final List<Qcow2Layer> topFirst;
   private final boolean[] possible;
@@ -32,7 +32,9 @@ public final class KeeperChoice {
     for (int i = 0; i < topFirst.size(); i++) {
       choice.possible[i] = choice.canReplaceTop(i);
     }
-    choice.walk(beneath);
+    for (int cluster : topFirst.stream().mapToInt(Qcow2Layer::clusterSize).distinct().toArray()) {
+      choice.walk(cluster, beneath);
+    }
     return choice;
   }
 
@@ -46,39 +48,46 @@ public final class KeeperChoice {
             && layer.info().snapshots() == 0);
   }
 
-  private void walk(long beneath) throws IOException {
+  /// Evaluates the keepers with this cluster size.
+  private void walk(int cluster, long beneath) throws IOException {
     MergedLayers<Qcow2Layer> layers = new MergedLayers<>(topFirst);
-    int cluster = topFirst.getFirst().clusterSize();
     Stride stride = new Stride(cluster, layers.size());
     for (long at = 0; at < layers.size(); ) {
       Answer answer = layers.at(at, stride.ahead(at), 0);
       long whole = stride.whole(at, answer.length());
       if (whole == 0) {
-        whole = addParts(layers, layers.parts(at, cluster), beneath);
-      } else if (answer.kind() == ExtentKind.DATA) {
-        add(answer.holder(), Math.ceilDiv(whole, cluster) * cluster);
-      } else if (answer.kind() == ExtentKind.COMPRESSED) {
+        whole = addParts(layers, layers.parts(at, cluster), cluster, beneath);
+      } else if (isCompressedCluster(answer, cluster)) {
         add(
+            cluster,
             answer.holder(),
             Qcow2Intake.compressedBytes(GuestOffset.of(at), topFirst.get(answer.holder())));
         // Compressed clusters only move up. Nothing is freed in the keeper then, so they are packed
         // densely.
         lowest = Math.min(lowest, answer.holder());
+      } else if (answer.kind() == ExtentKind.DATA || answer.kind() == ExtentKind.COMPRESSED) {
+        add(cluster, answer.holder(), Math.ceilDiv(whole, cluster) * cluster);
       }
       at += whole;
     }
   }
 
-  private void add(int holder, long bytes) {
+  private boolean isCompressedCluster(Answer answer, int cluster) {
+    return answer.kind() == ExtentKind.COMPRESSED
+        && topFirst.get(answer.holder()).clusterSize() == cluster;
+  }
+
+  private void add(int cluster, int holder, long bytes) {
     for (int i = 0; i < moved.length; i++) {
-      moved[i] += i == holder ? 0 : bytes;
+      moved[i] += i == holder || topFirst.get(i).clusterSize() != cluster ? 0 : bytes;
     }
   }
 
-  private long addParts(MergedLayers<Qcow2Layer> layers, List<Part> parts, long beneath)
+  private long addParts(
+      MergedLayers<Qcow2Layer> layers, List<Part> parts, int cluster, long beneath)
       throws IOException {
     for (Part part : parts) {
-      if (part.answer().kind() == ExtentKind.COMPRESSED) {
+      if (isCompressedCluster(part.answer(), cluster)) {
         // Readers that already have the file open would still need the compressed bytes.
         possible[part.answer().holder()] = false;
       }
@@ -89,7 +98,7 @@ public final class KeeperChoice {
     // and once without.
     long[] lacking = {-1, -1};
     for (int i = 0; i < moved.length; i++) {
-      if (!possible[i]) {
+      if (!possible[i] || topFirst.get(i).clusterSize() != cluster) {
         continue;
       }
       boolean hole = layers.isHole(i, start, end);

@@ -11,15 +11,15 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/// A cluster whose subclusters come from different layers, and the parts of it that a merge's
+/// A cluster whose data comes from different layers or places, and the parts of it that a merge's
 /// keeper lacks.
 ///
 /// @param start guest offset of the cluster
 /// @param length its bytes, fewer at the end of the disk
 /// @param parts all parts of the cluster
 /// @param missing the parts to copy into the keeper or mark as zero
-/// @param whole the whole cluster must be written, because the keeper has it compressed, or has
-///   neither subclusters nor data there
+/// @param whole the whole cluster must be written, because the keeper has it compressed, has
+///   neither subclusters nor data there, or lacks only part of a subcluster
 record PartedCluster(long start, int length, List<Part> parts, List<Part> missing, boolean whole) {
 
   /// @param beneath the virtual size of the backing chain below the merged layers
@@ -41,9 +41,23 @@ record PartedCluster(long start, int length, List<Part> parts, List<Part> missin
     if (!missing.isEmpty()) {
       ExtentKind own = target.lookup(GuestOffset.of(start), length).kind();
       boolean subclusters = target.subclusterSize() < target.clusterSize();
-      whole = own == ExtentKind.COMPRESSED || (!subclusters && own != ExtentKind.DATA);
+      whole =
+          own == ExtentKind.COMPRESSED
+              || (subclusters ? splitsSubcluster(layers, target, missing) : own != ExtentKind.DATA);
     }
     return new PartedCluster(start, length, parts, missing, whole);
+  }
+
+  /// True if a layer with smaller subclusters makes a part begin or end inside one of the keeper's.
+  private static boolean splitsSubcluster(
+      MergedLayers<Qcow2Layer> layers, Qcow2Layer target, List<Part> missing) {
+    int unit = target.subclusterSize();
+    for (Part part : missing) {
+      if (part.at() % unit != 0 || (part.end() % unit != 0 && part.end() != layers.size())) {
+        return ClusterMerge.needsBelow(layers.topFirst(), target);
+      }
+    }
+    return false;
   }
 
   /// True if the range could read as non-zero through only the keeper and its backing chain.

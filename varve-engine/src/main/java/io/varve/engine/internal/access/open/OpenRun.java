@@ -279,9 +279,8 @@ public final class OpenRun implements Closeable {
   /// True if this keeper takes data from below itself, which no layer above hides from a reader.
   /// QEMU would read that data as zeros if it is beyond the file's former end.
   private boolean gainsVisibleData(int index) {
-    Qcow2Layer layer = layers.get(index);
     return index < rows.size() - 1
-        || (below != null && layer.subclusterSize() == layer.clusterSize());
+        || (below != null && ClusterMerge.needsBelow(layers, layers.get(index)));
   }
 
   /// An upper bound on the bytes copied into the top layer.
@@ -292,7 +291,9 @@ public final class OpenRun implements Closeable {
     }
     long files = 0;
     for (Qcow2Layer layer : layers.subList(1, layers.size())) {
-      files += layer.storage().size();
+      // Each cluster of the layer may need a larger one of its own in the top layer.
+      int growth = Math.max(1, topLayer().clusterSize() / layer.clusterSize());
+      files += Math.min(disk, layer.storage().size() * growth);
     }
     return Math.min(disk, files);
   }

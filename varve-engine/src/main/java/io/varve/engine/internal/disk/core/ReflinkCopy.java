@@ -62,10 +62,9 @@ final class ReflinkCopy {
   /// Only a trial shows whether two files are on one file system, and clusters are whole blocks.
   private @Nullable Qcow2Layer probe(int depth, FileStorage file) throws IOException {
     if (from.layer(depth) instanceof Qcow2Layer layer
-        && layer.clusterSize() == cluster
-        && Qcow2Intake.compatible(layer, layer)
+        && Qcow2Intake.isPlain(layer)
         && layer.storage() instanceof FileStorage source
-        && FileCopy.reflink(source, 0, file, 0, cluster)) {
+        && FileCopy.reflink(source, 0, file, 0, Math.min(cluster, layer.clusterSize()))) {
       file.truncate(0);
       return layer;
     }
