@@ -12,6 +12,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.storage.FileAccess;
@@ -25,6 +26,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Which new layers have subclusters, and what they are for.
 final class SubclustersTest {
@@ -42,11 +45,15 @@ final class SubclustersTest {
   }
 
   private boolean newestHasThem(String disk) throws IOException {
+    return newest(disk).extendedL2();
+  }
+
+  private Qcow2Info newest(String disk) throws IOException {
     Path file = bed.varve.disks().show(at(disk)).file();
     try (Qcow2Layer layer =
         Qcow2Layer.open(
             FileStorage.open(file, FileAccess.READ_ONLY, LockMode.NONE), Qcow2Options.readOnly())) {
-      return layer.info().extendedL2();
+      return layer.info();
     }
   }
 
@@ -64,6 +71,42 @@ final class SubclustersTest {
     assertThat(newestHasThem("old")).isFalse();
     snapshot("old", "s");
     assertThat(newestHasThem("old")).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    // GiB, the base's cluster size and subclusters; the resulting KiB of the base and of overlays
+    "128, 0, true, 64, 64",
+    "129, 0, true, 128, 128",
+    "129, 0, false, 64, 128",
+    "129, 64, true, 64, 128",
+    "4096, 0, false, 64, 128",
+    "256, 128, false, 128, 128",
+    "257, 128, false, 128, 256",
+    "4096, 32, true, 32, 32",
+  })
+  void clustersAreDoubledWhereTheIndexWouldOutgrowQemusCache(
+      long gib, int chosenKib, boolean subclusters, int baseKib, int overlayKib)
+      throws IOException {
+    DiskSpec spec = DiskSpec.of(gib << 30).withClusterSize(chosenKib << 10);
+    bed.varve.disks().create(POOL, "d", spec.withExtendedL2(subclusters));
+    assertThat(newest("d").clusterSize()).isEqualTo(baseKib << 10);
+    snapshot("d", "s");
+    assertThat(newest("d").clusterSize()).isEqualTo(overlayKib << 10);
+    snapshot("d", "t");
+    assertThat(newest("d").clusterSize()).isEqualTo(overlayKib << 10);
+    bed.varve.clones().fast(at("d@s"), "c");
+    assertThat(newest("c").clusterSize()).isEqualTo(overlayKib << 10);
+    bed.varve.snapshots().revertAndDiscard(at("d@s"));
+    assertThat(newest("d").clusterSize()).isEqualTo(overlayKib << 10);
+  }
+
+  @Test
+  void aDiskThatHasGrownGetsLargerClustersWithItsNextSnapshot() throws IOException {
+    bed.withDisk("d", MIB);
+    bed.varve.disks().resize(at("d"), 200L << 30, false);
+    snapshot("d", "s");
+    assertThat(newest("d").clusterSize()).isEqualTo(128 << 10);
   }
 
   @Test

@@ -104,9 +104,10 @@ final class DiskGroup {
         names = "--cluster-size",
         paramLabel = "SIZE",
         converter = SizeConverter.class,
-        defaultValue = "64K",
-        description = "cluster size: a power of two from 512 to 2M (default: 64K)")
-    long clusterSize;
+        description =
+            "cluster size: a power of two from 512 to 2M (default: 64K, or 128K above 128G with"
+                + " subclusters)")
+    @Nullable Long clusterSize;
 
     @Option(
         names = "--extended-l2",
@@ -142,7 +143,7 @@ final class DiskGroup {
                   target.pool(),
                   target.disk(),
                   size + "B",
-                  clusterSize + "B",
+                  clusterSize == null ? null : clusterSize + "B",
                   extendedL2,
                   version,
                   formatDevice));

@@ -6,7 +6,8 @@ import org.jspecify.annotations.Nullable;
 /// A new, empty disk.
 ///
 /// @param size the virtual size in bytes, a positive multiple of 512
-/// @param clusterSize bytes, a power of two from 512 to 2 MiB
+/// @param clusterSize bytes, a power of two from 512 to 2 MiB; or 0 for the default, which is 64
+///   KiB, or 128 KiB for a disk above 128 GiB with subclusters
 /// @param extendedL2 32 subclusters per cluster: cheaper first writes after a snapshot; needs QEMU
 ///   5.2 and clusters of 16 KiB or more. Null uses the pool's setting if the other options permit.
 ///   Later overlays follow the pool's setting
@@ -17,7 +18,7 @@ public record DiskSpec(
   public static final int DEFAULT_CLUSTER_SIZE = 64 << 10;
 
   public static DiskSpec of(long size) {
-    return new DiskSpec(size, DEFAULT_CLUSTER_SIZE, null, 3, false);
+    return new DiskSpec(size, 0, null, 3, false);
   }
 
   public DiskSpec withClusterSize(int bytes) {

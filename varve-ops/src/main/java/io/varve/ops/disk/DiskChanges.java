@@ -29,15 +29,12 @@ final class DiskChanges {
     long clusterSize;
     try {
       size = DiskSizes.parse(request.size());
-      clusterSize =
-          request.clusterSize() == null
-              ? DiskSpec.DEFAULT_CLUSTER_SIZE
-              : ByteSize.parse(request.clusterSize());
+      clusterSize = request.clusterSize() == null ? 0 : ByteSize.parse(request.clusterSize());
     } catch (IllegalArgumentException e) {
       throw ApiException.usage(String.valueOf(e.getMessage()), null);
     }
     Target target = Target.of(context, request.pool(), request.name());
-    if (clusterSize > Integer.MAX_VALUE) {
+    if (clusterSize > Integer.MAX_VALUE || (clusterSize == 0 && request.clusterSize() != null)) {
       throw ApiException.usage("unsupported cluster size", "choose 512 to 2M");
     }
     DiskSpec spec =

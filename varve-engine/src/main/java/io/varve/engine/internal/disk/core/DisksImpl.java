@@ -111,7 +111,7 @@ public record DisksImpl(
 
   private static void requireShape(DiskSpec spec) {
     Resize.requireSize(spec.size());
-    if (Integer.bitCount(spec.clusterSize()) != 1) {
+    if (Integer.bitCount(spec.clusterSize()) > 1 || spec.clusterSize() < 0) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
           "a cluster cannot have " + spec.clusterSize() + " bytes",
@@ -122,11 +122,13 @@ public record DisksImpl(
   private static Qcow2CreateOptions options(PoolDirectory poolDir, DiskSpec spec)
       throws IOException {
     Boolean asked = spec.extendedL2();
-    boolean extended =
-        asked == null ? Overlays.extendedL2(poolDir, spec.clusterSize(), spec.version()) : asked;
+    boolean chosen = spec.clusterSize() != 0;
+    int usual = chosen ? spec.clusterSize() : DiskSpec.DEFAULT_CLUSTER_SIZE;
+    boolean extended = asked == null ? Overlays.extendedL2(poolDir, usual, spec.version()) : asked;
+    int cluster = chosen ? usual : Overlays.clusterSize(usual, extended, spec.size());
     return Qcow2CreateOptions.ofSize(spec.size())
         .withVersion(spec.version())
-        .withClusterBits(Integer.numberOfTrailingZeros(spec.clusterSize()))
+        .withClusterBits(Integer.numberOfTrailingZeros(cluster))
         .withExtendedL2(extended);
   }
 

@@ -25,7 +25,6 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.ApplyOutcome;
 import io.varve.engine.model.ApplySpec;
-import io.varve.engine.model.DiskSpec;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.text.Names;
 import io.varve.image.chain.Chain;
@@ -35,7 +34,6 @@ import io.varve.image.diff.internal.DiffReader;
 import io.varve.image.diff.internal.DiffStreamException;
 import io.varve.image.diff.internal.DiskDigest;
 import io.varve.image.qcow2.InternalSnapshot;
-import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.io.InputStream;
@@ -257,8 +255,7 @@ final class ApplyStream {
             context.newId(),
             name,
             origin,
-            Qcow2CreateOptions.ofSize(header.toSize())
-                .withExtendedL2(Overlays.extendedL2(poolDir, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)));
+            Overlays.shape(poolDir, header.toSize()));
     deps.receive()
         .receive(
             plan,
