@@ -26,6 +26,8 @@ public final class Fd extends FdGuard implements Closeable {
   private static final long BLKSSZGET = 0x1268;
   private static final long BLKGETSIZE64 = 0x80081272L;
   private static final long FICLONERANGE = 0x4020940dL;
+  private static final long FS_IOC_GETFLAGS = 0x80086601L;
+  private static final long FS_IOC_SETFLAGS = 0x40086602L;
 
   // Of fcntl(2), the same on both too.
   static final int F_GETFL = 3;
@@ -466,6 +468,30 @@ public final class Fd extends FdGuard implements Closeable {
               long result = Kernel.ioctl(fd, BLKSSZGET, scratch.structAddress());
               return result < 0 ? result : size.getInt(0);
             });
+  }
+
+  /// The inode flags that `lsattr` shows (`FS_IOC_GETFLAGS`).
+  public int inodeFlags() throws IOException {
+    return (int)
+        call(
+            "ioctl",
+            fd -> {
+              Scratch scratch = Scratch.get();
+              ByteBuffer flags = scratch.struct().putLong(0, 0);
+              long result = Kernel.ioctl(fd, FS_IOC_GETFLAGS, scratch.structAddress());
+              return result < 0 ? result : Integer.toUnsignedLong(flags.getInt(0));
+            });
+  }
+
+  /// Replaces the inode flags, as `chattr` does (`FS_IOC_SETFLAGS`).
+  public void setInodeFlags(int flags) throws IOException {
+    call(
+        "ioctl",
+        fd -> {
+          Scratch scratch = Scratch.get();
+          scratch.struct().putInt(0, flags);
+          return Kernel.ioctl(fd, FS_IOC_SETFLAGS, scratch.structAddress());
+        });
   }
 
   /// Makes the range of this file share the data of a range of `from` (`FICLONERANGE`). Both must

@@ -25,12 +25,25 @@ public record ScratchFileSystem(Path root) implements Closeable {
 
   /// An XFS, which can share blocks, in a sparse file of 320 MiB.
   public static ScratchFileSystem xfs(Path folder) throws IOException {
-    Path file = folder.resolve("xfs.img");
+    return loop(folder, "xfs", "-m", "reflink=1");
+  }
+
+  /// A Btrfs in a sparse file of 320 MiB.
+  public static ScratchFileSystem btrfs(Path folder) throws IOException {
+    return loop(folder, "btrfs");
+  }
+
+  private static ScratchFileSystem loop(Path folder, String type, String... options)
+      throws IOException {
+    Path file = folder.resolve(type + ".img");
     try (RandomAccessFile device = new RandomAccessFile(file.toFile(), "rw")) {
       device.setLength(320L << 20);
     }
-    run(List.of("mkfs.xfs", "-q", "-f", "-m", "reflink=1", file.toString()));
-    Path root = Files.createDirectories(folder.resolve("xfs"));
+    List<String> command = new ArrayList<>(List.of("mkfs." + type, "-q", "-f"));
+    command.addAll(Arrays.asList(options));
+    command.add(file.toString());
+    run(command);
+    Path root = Files.createDirectories(folder.resolve(type));
     return mount(root, "-o", "loop", file.toString());
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.storage;
 
+import io.varve.ffi.Fd;
+import io.varve.ffi.FileSystemStat;
 import io.varve.ffi.IoMemory;
 import io.varve.ffi.SystemCallException;
 import io.varve.image.storage.internal.FileErrors;
@@ -8,6 +10,8 @@ import io.varve.image.storage.internal.IoFallback;
 import io.varve.image.storage.internal.Ranges;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /// Copies ranges between files, inside the kernel if the file system supports that. Nothing is
@@ -20,7 +24,39 @@ public final class FileCopy {
 
   private static final int BUFFER = 1 << 20;
 
+  /// The inode flags `FS_COMPR_FL`, `FS_NOCOMP_FL` and `FS_NOCOW_FL`.
+  private static final int STORAGE_FLAGS = 0x4 | 0x400 | 0x80_0000;
+
   private FileCopy() {}
+
+  /// Gives a new file the Btrfs attributes of `from` that decide how data is stored: `chattr +C`,
+  /// `+c` and `+m`. If `from` has none, the file keeps those of its directory. Does nothing on
+  /// other file systems.
+  ///
+  /// Btrfs also refuses reflinks between files that differ in `+C`.
+  ///
+  /// @param to still empty, because `+C` has no effect afterwards
+  public static void inheritAttributes(Path from, FileStorage to) throws IOException {
+    try {
+      if (to.capabilities().fixedSize()
+          || to.fd().fileSystem().type() != FileSystemStat.BTRFS
+          || !Files.isRegularFile(from)) {
+        return;
+      }
+      int wanted;
+      try (Fd source = Fd.open(from, 0)) {
+        wanted =
+            source.fileSystem().type() == FileSystemStat.BTRFS
+                ? source.inodeFlags() & STORAGE_FLAGS
+                : 0;
+      }
+      if (wanted != 0) {
+        to.fd().setInodeFlags((to.fd().inodeFlags() & ~STORAGE_FLAGS) | wanted);
+      }
+    } catch (SystemCallException e) {
+      throw FileErrors.of(to.name(), "copy the attributes of " + from, e);
+    }
+  }
 
   /// Reflinks a range of `from` into `to`, so that both share its blocks copy-on-write. Extends the
   /// target if necessary.

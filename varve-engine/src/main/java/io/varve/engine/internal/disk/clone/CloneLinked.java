@@ -19,6 +19,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.storage.FileCopy;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.internal.FolderFlush;
@@ -86,6 +87,7 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
       for (int i = 0; i < files.size(); i++) {
         context.step(name(), "overlay");
         try (FileStorage storage = fence.createStaged(files.get(i), LockMode.NONE)) {
+          FileCopy.inheritAttributes(poolDir.file(base), storage);
           overlay.write(storage, batch.identity(i));
           staged.add(storage.path());
         }

@@ -59,6 +59,9 @@ public record CopySource(Context context) {
   ///   the compute snapshot being copied
   public MakeDisk.Filler<Copied> toDisk(Chain from, Layer shape, String phase) {
     return (file, identity) -> {
+      if (from.top().storage() instanceof FileStorage source) {
+        FileCopy.inheritAttributes(source.path(), file);
+      }
       long shared = share(from, file, identity);
       if (shared >= 0) {
         return new Copied(0, shared, Math.max(0, from.size() - shared));

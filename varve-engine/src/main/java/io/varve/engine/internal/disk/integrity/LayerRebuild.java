@@ -31,6 +31,7 @@ import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.storage.FileCopy;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.OtherReaders;
@@ -96,6 +97,7 @@ final class LayerRebuild {
               RangeSet lost;
               try (FileStorage storage = fence.createStaged(file, LockMode.NONE)) {
                 Ownership.of(model()).giveTo(storage.path());
+                FileCopy.inheritAttributes(model(), storage);
                 storage.ignoreFlushes();
                 Qcow2Create.create(storage, backed);
                 try (Qcow2Layer target =

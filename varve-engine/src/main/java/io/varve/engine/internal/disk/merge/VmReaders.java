@@ -100,6 +100,7 @@ public record VmReaders(Context context, VmConnector connector, OpenSessions ses
     Path file = original.path();
     try (FileStorage copy = fence.createStaged(file, LockMode.NONE)) {
       Ownership.of(file).giveTo(copy.path());
+      FileCopy.inheritAttributes(file, copy);
       long size = original.size();
       if (!FileCopy.reflink(original, 0, copy, 0, size)) {
         FreeSpaceGuard space = FreeSpaceGuard.in(context, job.poolDir().folder());

@@ -21,6 +21,7 @@ import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileCopy;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.internal.Directories;
@@ -57,7 +58,8 @@ public final class LayerFiles {
 
   /// Creates an empty layer that replaces a disk's active layer.
   ///
-  /// @param replaced passes on its owner and mode, so that the same VM can open the new layer
+  /// @param replaced passes on its owner and mode, so that the same VM can open the new layer, and
+  ///   its file system attributes
   /// @param backing passes on the dirty bitmaps that backup tools keep in it
   public static void make(
       Fence fence,
@@ -67,6 +69,9 @@ public final class LayerFiles {
       @Nullable Qcow2Layer backing)
       throws IOException {
     try (FileStorage storage = fence.createStaged(file, LockMode.NONE)) {
+      if (replaced != null) {
+        FileCopy.inheritAttributes(replaced, storage);
+      }
       EmptyLayer.of(options).write(storage, null);
       if (backing != null && !backing.bitmaps().list().isEmpty()) {
         try (Qcow2Layer overlay =

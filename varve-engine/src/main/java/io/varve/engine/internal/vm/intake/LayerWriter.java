@@ -26,6 +26,7 @@ import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.sparse.SparseWriter;
+import io.varve.image.storage.FileCopy;
 import io.varve.image.storage.FileKey;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.ImageUse;
@@ -127,6 +128,7 @@ final class LayerWriter implements Closeable {
                 .withBacking(Overlays.reference(PoolDirectory.fileName(parent)));
     try (FileStorage storage = fence().createStaged(file(identity.layerId()), LockMode.WRITER)) {
       PoolAccess.of(poolDir).successorOf(like).giveTo(storage.path());
+      FileCopy.inheritAttributes(like, storage);
       Qcow2Create.create(storage, options.withIdentity(identity));
       try (Qcow2Layer layer = MakeDisk.openIn(storage)) {
         fill(layer, base == null ? null : base.view(null), content);

@@ -189,6 +189,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
       throws IOException {
     FileStorage from = held.get(number);
     try (FileStorage to = fence.createStaged(target, LockMode.WRITER)) {
+      FileCopy.inheritAttributes(from.path(), to);
       long size = from.size();
       if (!FileCopy.reflink(from, 0, to, 0, size)) {
         long need = 0;

@@ -31,6 +31,7 @@ import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.storage.FileCopy;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.internal.Directories;
@@ -163,6 +164,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     String phase = "copy " + item.plan().name() + "@" + layer.snapshot();
     try (FileStorage file = fence.createStaged(target, LockMode.WRITER)) {
       PoolAccess.of(poolDir).successorOf(item.tree().top().file()).giveTo(file.path());
+      FileCopy.inheritAttributes(layer.file(), file);
       if (image.needsConversion() == null) {
         LayerTransfer.copy(context, image.storage(), file, phase);
         try (Qcow2Layer copy = MakeDisk.openIn(file)) {

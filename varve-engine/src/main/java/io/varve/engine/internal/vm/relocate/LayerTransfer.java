@@ -50,6 +50,7 @@ public final class LayerTransfer {
     }
     try (FileStorage to = fence.createStaged(target, LockMode.WRITER)) {
       Ownership.of(from.path()).giveTo(to.path());
+      FileCopy.inheritAttributes(from.path(), to);
       copy(context, from, to, "move");
       to.flush();
     }

@@ -21,6 +21,7 @@ import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.storage.FileCopy;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.image.storage.internal.Directories;
@@ -135,6 +136,7 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
   private void copy(Released it, Chain content, boolean running) throws IOException {
     try (FileStorage file = FileStorage.createPrivate(it.temporary, LockMode.WRITER)) {
       Ownership.of(it.from).giveTo(it.temporary);
+      FileCopy.inheritAttributes(it.from, file);
       if (running) {
         Qcow2Create.create(file, Qcow2CreateOptions.ofSize(content.size()));
         copyFrozenLayers(content, file);
