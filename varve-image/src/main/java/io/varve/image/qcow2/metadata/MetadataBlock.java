@@ -93,7 +93,11 @@ public final class MetadataBlock {
   }
 
   boolean isZero() {
-    return zeros(offset, bytes.length / Long.BYTES) == bytes.length / Long.BYTES;
+    return isZero(bytes, 0, bytes.length);
+  }
+
+  static boolean isZero(byte[] bytes, int start, int length) {
+    return Arrays.equals(bytes, start, start + length, NOTHING, 0, length);
   }
 
   void touch() {

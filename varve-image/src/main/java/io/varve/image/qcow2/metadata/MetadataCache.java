@@ -12,11 +12,14 @@ import java.util.NavigableMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /// Caches slices of a layer's L2 tables and refcount blocks, under one memory limit.
 ///
 /// - A block is `min(cluster, 4096)` bytes, keyed by its number in the file.
-/// - A second consecutive miss triggers read-ahead within the table.
+/// - A second consecutive miss triggers read-ahead within the table. It records an L2 block without
+///   entries as one bit, so the index of a large, sparse layer is read only once.
 /// - Clean blocks are evicted by a second-chance clock; others stay until an [Epoch] has written
 ///   them.
 /// - Loading may happen from many threads at once (shared lock); changing, dropping and writing
@@ -37,6 +40,12 @@ public class MetadataCache {
   /// at a time.
   private static final int LEAST = 2;
 
+  /// An element of [#empty] needs less than this fraction of a block's memory.
+  private static final int MASKS_PER_BLOCK = 16;
+
+  /// A read-ahead buffer that no thread is using. A scan would otherwise allocate the whole index.
+  private static final AtomicReference<@Nullable ByteBuffer> SPARE = new AtomicReference<>();
+
   private final Storage storage;
   private final int clusterSize;
   private final int blockSize;
@@ -48,8 +57,15 @@ public class MetadataCache {
 
   private final ConcurrentHashMap<Long, MetadataBlock> blocks = new ConcurrentHashMap<>();
 
+  /// The L2 blocks that are known to be all zeros: one bit each, by block number divided by 64.
+  private final ConcurrentHashMap<Long, Long> empty = new ConcurrentHashMap<>();
+
   /// Caches the results of [#storedFrom] until the next write.
   private final ConcurrentHashMap<Long, Long> stored = new ConcurrentHashMap<>();
+
+  /// The data that the last search for a hole has found. Treating a hole as data only costs a read,
+  /// so it is never invalidated.
+  private volatile Storage.@Nullable DataRange lastData;
 
   /// The dirty blocks of each [WriteStage], by host offset.
   private final TreeMap<Long, MetadataBlock> early = new TreeMap<>();
@@ -98,7 +114,51 @@ public class MetadataCache {
 
   /// True if [#get] needs no read for this host offset.
   public boolean contains(long hostOffset) {
-    return blocks.containsKey(key(hostOffset));
+    return blocks.containsKey(key(hostOffset)) || emptyBlocks(hostOffset) > 0;
+  }
+
+  /// Counts the consecutive blocks from this offset that one element of [#empty] records.
+  private int emptyBlocks(long hostOffset) {
+    long key = key(hostOffset);
+    Long mask = empty.get(key / Long.SIZE);
+    return mask == null ? 0 : Long.numberOfTrailingZeros(~(mask >>> (key % Long.SIZE)));
+  }
+
+  /// Returns false if there is no memory for it.
+  private boolean recordEmpty(long hostOffset) {
+    long key = key(hostOffset);
+    if (empty.size() / MASKS_PER_BLOCK >= maxBlocks) {
+      return false;
+    }
+    // A cached block may be newer than the file.
+    if (!blocks.containsKey(key)) {
+      // Concurrent loads may lose a bit, which only costs a read.
+      long mask = empty.getOrDefault(key / Long.SIZE, 0L);
+      empty.put(key / Long.SIZE, mask | (1L << (key % Long.SIZE)));
+    }
+    return true;
+  }
+
+  /// Forgets what is known about the zeros in a range. For a huge range, forgets all of it.
+  private void forgetEmpty(long hostOffset, long length) {
+    if (empty.isEmpty()) {
+      return;
+    }
+    long first = key(hostOffset);
+    long last = key(hostOffset + length - 1);
+    if ((last - first) / Long.SIZE > empty.size()) {
+      empty.clear();
+      return;
+    }
+    for (long key = first; key <= last; key++) {
+      Long mask = empty.get(key / Long.SIZE);
+      long rest = mask == null ? 0 : mask & ~(1L << (key % Long.SIZE));
+      if (rest == 0) {
+        empty.remove(key / Long.SIZE);
+      } else {
+        empty.put(key / Long.SIZE, rest);
+      }
+    }
   }
 
   /// The file, for callers that read and write whole L2 tables without this cache.
@@ -106,17 +166,28 @@ public class MetadataCache {
     return storage;
   }
 
-  /// Skips a hole: returns the offset of the file's next data at or after `hostOffset`, at most
-  /// `end`. Returns `hostOffset` if its block is cached, or unwritten changes make the file's holes
-  /// unreliable.
+  /// Skips a hole or known zeros: returns the next offset at or after `hostOffset` that may hold
+  /// anything else, at most `end`. Returns `hostOffset` if its block is cached, or unwritten
+  /// changes make the file's holes unreliable.
   public long storedFrom(long hostOffset, long end) throws IOException {
+    int zeros = emptyBlocks(hostOffset);
+    if (zeros > 0) {
+      return Math.min((key(hostOffset) + zeros) * blockSize, end);
+    }
     boolean here = blocks.containsKey(key(hostOffset));
     if (here || dirtyBlocks() > 0 || !sealed.isEmpty()) {
+      return hostOffset;
+    }
+    Storage.DataRange last = lastData;
+    if (last != null
+        && hostOffset >= last.position()
+        && hostOffset - last.position() < last.length()) {
       return hostOffset;
     }
     Long known = stored.get(hostOffset);
     if (known == null) {
       Storage.DataRange data = storage.nextData(hostOffset);
+      lastData = data;
       known = data == null ? Long.MAX_VALUE : data.position();
       if (stored.size() < maxBlocks) {
         stored.put(hostOffset, known);
@@ -147,16 +218,35 @@ public class MetadataCache {
   }
 
   private MetadataBlock load(long start, boolean counts) throws IOException {
-    int count = start == following ? ahead(start) : 1;
-    byte[] bytes = new byte[count * blockSize];
-    read(start, ByteBuffer.wrap(bytes), counts);
-    following = start + bytes.length;
-    MetadataBlock first = keep(start, count == 1 ? bytes : piece(bytes, 0), counts);
-    for (int i = 1; i < count; i++) {
-      keep(start + (long) i * blockSize, piece(bytes, i), counts);
+    byte[] bytes = new byte[blockSize];
+    if (emptyBlocks(start) == 0) {
+      int count = start == following ? ahead(start) : 1;
+      if (count == 1) {
+        read(start, ByteBuffer.wrap(bytes), counts);
+      } else {
+        readAhead(start, count, bytes, counts);
+      }
+      following = start + (long) count * blockSize;
     }
+    MetadataBlock first = keep(start, bytes, counts);
     evict();
     return first;
+  }
+
+  /// Reads `count` blocks: the first into `first`, and the others into the cache.
+  private void readAhead(long start, int count, byte[] first, boolean counts) throws IOException {
+    ByteBuffer spare = SPARE.getAndSet(null);
+    ByteBuffer buffer = spare != null ? spare : ByteBuffer.allocate(MAX_AHEAD);
+    read(start, buffer.clear().limit(count * blockSize), counts);
+    byte[] all = buffer.array();
+    System.arraycopy(all, 0, first, 0, blockSize);
+    for (int i = 1; i < count; i++) {
+      long at = start + (long) i * blockSize;
+      if (counts || !MetadataBlock.isZero(all, i * blockSize, blockSize) || !recordEmpty(at)) {
+        keep(at, piece(all, i), counts);
+      }
+    }
+    SPARE.set(buffer);
   }
 
   /// Reads pieces of a refcount block, or of an L2 table.
@@ -181,15 +271,22 @@ public class MetadataCache {
   }
 
   /// Caches a new L2 table or refcount block that was written directly, which saves reading it
-  /// back. Ignores large tables.
+  /// back. Of a large table, only the empty blocks are recorded.
   public void add(long hostOffset, byte[] written, boolean counts) {
     forgetHoles();
+    forgetEmpty(hostOffset, written.length);
     if (written.length <= MAX_ADDED) {
       for (int i = 0; i < written.length / blockSize; i++) {
         long at = hostOffset + (long) i * blockSize;
         blocks.put(key(at), new MetadataBlock(at, piece(written, i), counts));
       }
       evict();
+    } else if (!counts) {
+      for (int at = 0; at < written.length; at += blockSize) {
+        if (MetadataBlock.isZero(written, at, blockSize)) {
+          recordEmpty(hostOffset + at);
+        }
+      }
     }
   }
 
@@ -242,6 +339,7 @@ public class MetadataCache {
   public void markDirty(MetadataBlock block, WriteStage stage) {
     forgetHoles();
     if (!block.dirty) {
+      forgetEmpty(block.offset(), blockSize);
       block.dirty = true;
       waiting(stage).put(block.offset(), block);
       blocks.put(key(block.offset()), block);
@@ -252,6 +350,7 @@ public class MetadataCache {
   /// directly.
   public void drop(long hostOffset, long length) {
     forgetHoles();
+    forgetEmpty(hostOffset, length);
     long start = hostOffset & -(long) blockSize;
     long end = hostOffset + length;
     early.subMap(start, end).clear();

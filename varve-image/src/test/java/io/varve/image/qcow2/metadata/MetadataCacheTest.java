@@ -73,6 +73,53 @@ class MetadataCacheTest {
     assertThat(cache.get(5 * BLOCK).word(5 * BLOCK)).isEqualTo(-7);
   }
 
+  /// Loads the blocks of a table that are not known to be empty.
+  private static void scan(MetadataCache cache, long table) throws IOException {
+    for (long at = table; at < table + CLUSTER; at += BLOCK) {
+      if (cache.storedFrom(at, table + CLUSTER) == at) {
+        cache.get(at);
+      }
+    }
+  }
+
+  @Test
+  void emptyBlocksAreReadOnceEvenIfTheyExceedTheCache() throws IOException {
+    int tables = 20;
+    storage.write(0, ByteBuffer.allocate(tables * CLUSTER));
+    MetadataCache cache = cache(4 * CLUSTER);
+    for (int pass = 0; pass < 3; pass++) {
+      for (long table = 0; table < tables; table++) {
+        scan(cache, table * CLUSTER);
+      }
+    }
+    assertThat(storage.counters().snapshot().readBytes()).isEqualTo((long) tables * CLUSTER);
+  }
+
+  @Test
+  void aBlockIsNoLongerEmptyAfterAnyKindOfChange() throws IOException {
+    storage.write(0, ByteBuffer.allocate(16 * CLUSTER));
+    MetadataCache cache = cache(1 << 20);
+    long[] words = {5 * BLOCK, 4 * CLUSTER + 5 * BLOCK, 8 * CLUSTER + 5 * BLOCK};
+    for (long word : words) {
+      scan(cache, word & -CLUSTER);
+      assertThat(cache.storedFrom(word, word + BLOCK)).isEqualTo(word + BLOCK);
+    }
+    byte[] table = ByteBuffer.allocate(CLUSTER).putLong((int) (5 * BLOCK), 7).array();
+
+    cache.setWord(words[0], 7, WriteStage.REFERENCES);
+    cache.drop(4 * CLUSTER, CLUSTER);
+    storage.write(4 * CLUSTER, ByteBuffer.wrap(table));
+    storage.write(8 * CLUSTER, ByteBuffer.wrap(table));
+    cache.add(8 * CLUSTER, table, false);
+
+    for (long word : words) {
+      // Reading ahead finds zeros in the file for the block that is only changed in the cache.
+      scan(cache, word & -CLUSTER);
+      assertThat(cache.storedFrom(word, word + BLOCK)).isEqualTo(word);
+      assertThat(cache.get(word).word(word)).isEqualTo(7);
+    }
+  }
+
   @Test
   void aSmallCacheReadsNoMoreThanItKeeps() throws IOException {
     MetadataCache cache = cache(2 * BLOCK);
