@@ -6,6 +6,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.SpaceView;
@@ -108,6 +109,28 @@ class ReportCostTest {
   void mergesAreEstimatedOnce() throws IOException {
     assertThat(bytesReadBy(varve -> varve.space().pool("p"))).isGreaterThan(FEW_BYTES);
     assertThat(bytesReadBy(varve -> varve.space().pool("p"))).isLessThan(FEW_BYTES);
+  }
+
+  @Test
+  void mergeEstimatesDoNotScanTheIndexesAgain() throws IOException {
+    long index = 2L * TABLES * (64 << 10);
+    assertThat(bytesReadBy(varve -> varve.space().pool("p"))).isLessThan(2 * index);
+  }
+
+  /// Each layer's index is larger than the cache that a merge has for it.
+  @Test
+  @Tag("slow")
+  void aFlattenReadsALargeIndexOnce() throws IOException {
+    int tables = 800;
+    bed.varve.disks().create("p", "b", DiskSpec.of(tables * SPAN).withClusterSize(64 << 10));
+    scatter("p/b", tables);
+    bed.varve.snapshots().create(at("p/b"), "s", SnapshotKindChoice.STORAGE);
+    bed.varve.clones().fast(at("p/b@s"), "c");
+    bed.varve.clones().flatten(at("p/c"));
+    long index = tables * (64L << 10);
+    long data = bed.varve.snapshots().show(at("p/b@s")).space().allocatedBytes() - index;
+    assertThat(bytesReadBy(varve -> varve.jobs().runAll("p"))).isLessThan(3 * index / 2 + data);
+    assertThat(bed.varve.disks().show(at("p/c")).depth()).isOne();
   }
 
   @Test

@@ -59,9 +59,14 @@ public final class ClusterMerge implements LayerMerge {
   }
 
   private ClusterMerge(
-      List<Qcow2Layer> topFirst, int keeper, long beneath, Below below, long piece) {
+      List<Qcow2Layer> topFirst,
+      int keeper,
+      long beneath,
+      Below below,
+      long piece,
+      KnownHoles holes) {
     this.piece = piece;
-    this.layers = new MergedLayers<>(topFirst);
+    this.layers = new MergedLayers<>(topFirst, holes);
     this.keeper = keeper;
     this.beneath = beneath;
     this.below = below;
@@ -77,7 +82,7 @@ public final class ClusterMerge implements LayerMerge {
   /// @param beneath the virtual size of the backing chain below these layers; 0 if there is none
   /// @param below that backing chain; only used if [#needsBelow] is true
   public static ClusterMerge of(List<Qcow2Layer> topFirst, int keeper, long beneath, Below below) {
-    return new ClusterMerge(List.copyOf(topFirst), keeper, beneath, below, PIECE);
+    return new ClusterMerge(List.copyOf(topFirst), keeper, beneath, below, PIECE, KnownHoles.NONE);
   }
 
   /// Returns a copy that moves at most `bytes` in each step.
@@ -85,7 +90,13 @@ public final class ClusterMerge implements LayerMerge {
   /// @param bytes rounded up to whole clusters
   public ClusterMerge inPieces(long bytes) {
     long whole = Math.ceilDiv(bytes, cluster) * cluster;
-    return new ClusterMerge(layers.topFirst(), keeper, beneath, below, Math.min(PIECE, whole));
+    return new ClusterMerge(
+        layers.topFirst(), keeper, beneath, below, Math.min(PIECE, whole), layers.known());
+  }
+
+  /// Returns a copy for [#cost] that skips these ranges. It must not be run.
+  public ClusterMerge skipping(KnownHoles holes) {
+    return new ClusterMerge(layers.topFirst(), keeper, beneath, below, piece, holes);
   }
 
   /// True if the merge may need to read the backing chain below these layers. A keeper must fill a

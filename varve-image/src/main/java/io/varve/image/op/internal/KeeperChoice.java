@@ -28,12 +28,18 @@ public final class KeeperChoice {
   /// @param topFirst for which [ClusterMerge#possible] holds
   /// @param beneath the virtual size of the backing chain below these layers; 0 if there is none
   public static KeeperChoice of(List<Qcow2Layer> topFirst, long beneath) throws IOException {
+    return of(topFirst, beneath, KnownHoles.NONE);
+  }
+
+  /// Like [#of(List, long)], for an estimate.
+  public static KeeperChoice of(List<Qcow2Layer> topFirst, long beneath, KnownHoles holes)
+      throws IOException {
     KeeperChoice choice = new KeeperChoice(List.copyOf(topFirst));
     for (int i = 0; i < topFirst.size(); i++) {
       choice.possible[i] = choice.canReplaceTop(i);
     }
     for (int cluster : topFirst.stream().mapToInt(Qcow2Layer::clusterSize).distinct().toArray()) {
-      choice.walk(cluster, beneath);
+      choice.walk(new MergedLayers<>(choice.topFirst, holes), cluster, beneath);
     }
     return choice;
   }
@@ -49,8 +55,7 @@ public final class KeeperChoice {
   }
 
   /// Evaluates the keepers with this cluster size.
-  private void walk(int cluster, long beneath) throws IOException {
-    MergedLayers<Qcow2Layer> layers = new MergedLayers<>(topFirst);
+  private void walk(MergedLayers<Qcow2Layer> layers, int cluster, long beneath) throws IOException {
     Stride stride = new Stride(cluster, layers.size());
     for (long at = 0; at < layers.size(); ) {
       Answer answer = layers.at(at, stride.ahead(at), 0);

@@ -24,6 +24,7 @@ final class MergedLayers<L extends Layer> {
   static final int NOBODY = -1;
 
   private final List<L> topFirst;
+  private final KnownHoles known;
   private final HoleMap fileHoles = HoleMap.forReading();
 
   /// The most recently found hole of each layer.
@@ -32,10 +33,15 @@ final class MergedLayers<L extends Layer> {
   private final long[] holeEnd;
 
   /// @param topFirst the layers, top first
-  MergedLayers(List<L> topFirst) {
+  MergedLayers(List<L> topFirst, KnownHoles known) {
     this.topFirst = topFirst;
+    this.known = known;
     this.holeStart = new long[topFirst.size()];
     this.holeEnd = new long[topFirst.size()];
+  }
+
+  KnownHoles known() {
+    return known;
   }
 
   List<L> topFirst() {
@@ -65,7 +71,7 @@ final class MergedLayers<L extends Layer> {
   Answer at(long position, long maxLength, int first) throws IOException {
     long length = maxLength;
     for (int i = first; i < holeEnd.length; i++) {
-      if (position >= holeStart[i] && position < holeEnd[i]) {
+      if (inHole(i, position)) {
         length = Math.min(length, holeEnd[i] - position);
         continue;
       }
@@ -85,6 +91,20 @@ final class MergedLayers<L extends Layer> {
     return new Answer(NOBODY, ExtentKind.NONE, length, -1, false);
   }
 
+  /// True if the position is in the cached hole, or in a known one, which is then cached.
+  private boolean inHole(int index, long position) {
+    if (position >= holeStart[index] && position < holeEnd[index]) {
+      return true;
+    }
+    long end = known.end(index, position);
+    if (end <= position || position >= topFirst.get(index).size()) {
+      return false;
+    }
+    holeStart[index] = position;
+    holeEnd[index] = Math.min(end, topFirst.get(index).size());
+    return true;
+  }
+
   /// Caches the full extent of a hole, which may end beyond the requested range.
   private void cacheHole(int index, L layer, LayerExtent hole, long requested) throws IOException {
     if (!layer.writable()) {
@@ -98,7 +118,7 @@ final class MergedLayers<L extends Layer> {
 
   /// True if the whole range is unallocated in this layer.
   boolean isHole(int index, long from, long end) throws IOException {
-    if (from < holeStart[index] || from >= holeEnd[index]) {
+    if (!inHole(index, from)) {
       L layer = topFirst.get(index);
       if (end > layer.size()) {
         return false;

@@ -39,7 +39,7 @@ public final class UnitMerge implements LayerMerge {
 
   private UnitMerge(Chain chain, List<Qcow2Layer> topFirst, long beneath) {
     this.topFirst = List.copyOf(topFirst);
-    this.layers = new MergedLayers<>(this.topFirst);
+    this.layers = new MergedLayers<>(this.topFirst, KnownHoles.NONE);
     this.target = topFirst.getFirst();
     this.below = LayersBelow.from(chain, 1);
     this.beneath = beneath;

@@ -24,6 +24,7 @@ import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.LayersBelow;
 import io.varve.image.op.internal.ClusterMerge;
 import io.varve.image.op.internal.KeeperChoice;
+import io.varve.image.op.internal.KnownHoles;
 import io.varve.image.op.internal.LayerMerge;
 import io.varve.image.op.internal.MergeCost;
 import io.varve.image.op.internal.UnitMerge;
@@ -67,6 +68,7 @@ public final class OpenRun implements Closeable {
   private boolean flatten;
   private ChainIndexes.@Nullable Change change;
   private ForeignReaders foreign;
+  private KnownHoles holes = KnownHoles.NONE;
 
   /// Finds programs that read a layer other than through the layer above it.
   @FunctionalInterface
@@ -139,9 +141,7 @@ public final class OpenRun implements Closeable {
 
   /// Like [#look], with the top layer as the target.
   public static OpenRun lookUp(PoolDirectory poolDir, MergeRange run) throws IOException {
-    OpenRun open = look(poolDir, run);
-    open.keeper = 0;
-    return open;
+    return look(poolDir, run, KnownHoles.NONE, false);
   }
 
   /// True if the target may receive data from below the range. A reader with a cached index still
@@ -163,9 +163,23 @@ public final class OpenRun implements Closeable {
 
   /// Opens the layers without locking out their users, to estimate the cost of a merge.
   public static OpenRun look(PoolDirectory poolDir, MergeRange run) throws IOException {
+    return look(poolDir, run, KnownHoles.NONE);
+  }
+
+  /// Like [#look(PoolDirectory, MergeRange)], for a caller that has read the indexes before.
+  public static OpenRun look(PoolDirectory poolDir, MergeRange run, KnownHoles holes)
+      throws IOException {
+    return look(poolDir, run, holes, true);
+  }
+
+  /// @param choose false to keep the top layer, which saves a pass over the indexes
+  private static OpenRun look(
+      PoolDirectory poolDir, MergeRange run, KnownHoles holes, boolean choose) throws IOException {
     OpenRun open = new OpenRun(poolDir, run);
+    open.holes = holes;
     try {
-      open.openLayers(0);
+      open.openLayers();
+      open.keeper = choose ? open.cheapest(0) : 0;
       return open;
     } catch (IOException | RuntimeException e) {
       open.close();
@@ -179,11 +193,10 @@ public final class OpenRun implements Closeable {
   /// @param topBias the extra bytes to accept in order to use the top layer as the target
   /// @throws JobWaitException if the merge could not commit now; see [#requireReplaceable]
   public void begin(int wanted, long topBias) throws IOException {
-    openLayers(topBias);
+    openLayers();
     // A reader that has arrived since an earlier run may rule out a lower layer.
-    if (wanted == 0 || (wanted > 0 && !(gainsVisibleData(wanted) && readElsewhere()))) {
-      keeper = wanted;
-    }
+    boolean granted = wanted == 0 || (wanted > 0 && !(gainsVisibleData(wanted) && readElsewhere()));
+    keeper = granted ? wanted : cheapest(topBias);
     if (keeper > 0 && stateRead) {
       throw stateIsRead();
     }
@@ -354,7 +367,7 @@ public final class OpenRun implements Closeable {
     }
   }
 
-  private void openLayers(long topBias) throws IOException {
+  private void openLayers() throws IOException {
     for (LayerRow row : rows) {
       // A shared lock would conflict with our own exclusive one.
       LockMode lock = alone ? LockMode.NONE : LockMode.FORCE_SHARE;
@@ -363,7 +376,6 @@ public final class OpenRun implements Closeable {
     }
     requireLineage();
     openBeneath();
-    keeper = exact() ? cheapest(topBias) : 0;
   }
 
   private Qcow2Options options(Qcow2Options from) {
@@ -416,7 +428,10 @@ public final class OpenRun implements Closeable {
   /// Chooses the target. A lower layer must have the same owner and group as the top layer that it
   /// replaces, so that the VM can still open it.
   private int cheapest(long topBias) throws IOException {
-    KeeperChoice choice = KeeperChoice.of(layers, beneath);
+    if (!exact()) {
+      return 0;
+    }
+    KeeperChoice choice = KeeperChoice.of(layers, beneath, holes);
     if (choice.cheapest() == 0 && (!readElsewhere() || isTopComplete())) {
       return 0;
     }
@@ -443,7 +458,7 @@ public final class OpenRun implements Closeable {
     if (flatten || below != null || !exact()) {
       return false;
     }
-    MergeCost cost = ClusterMerge.of(layers, 0, beneath, Below.NOTHING).cost(0);
+    MergeCost cost = ClusterMerge.of(layers, 0, beneath, Below.NOTHING).skipping(holes).cost(0);
     return cost.movedBytes() == 0 && cost.grownBytes() == 0;
   }
 
@@ -456,7 +471,7 @@ public final class OpenRun implements Closeable {
   public LayerMerge merge() throws IOException {
     if (exact()) {
       Below shown = below == null ? Below.NOTHING : LayersBelow.from(below, 0);
-      return ClusterMerge.of(layers, keeper, beneath, shown);
+      return ClusterMerge.of(layers, keeper, beneath, shown).skipping(holes);
     }
     List<Layer> all = new ArrayList<>(layers);
     if (below != null) {

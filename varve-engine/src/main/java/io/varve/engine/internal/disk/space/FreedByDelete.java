@@ -8,11 +8,13 @@ import io.varve.engine.internal.store.tree.Family;
 import io.varve.engine.internal.store.tree.MergeRange;
 import io.varve.engine.internal.store.tree.Plan;
 import io.varve.engine.model.NodeRole;
+import io.varve.image.op.internal.KnownHoles;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -64,15 +66,25 @@ public final class FreedByDelete {
       ids.add(base);
     }
     if (!usage.keySet().containsAll(ids)) {
-      return estimate(run);
+      return estimate(run, KnownHoles.NONE);
     }
     List<LayerSpaces.LayerSpace> layers = ids.stream().map(usage::get).toList();
     long[] merged = {run.gone().size()};
-    return tree.spaces().derived("merge", layers, merged, () -> new long[] {estimate(run)})[0];
+    return tree.spaces()
+        .derived("merge", layers, merged, () -> new long[] {estimate(run, holes(run))})[0];
   }
 
-  private long estimate(MergeRange run) throws IOException {
-    try (OpenRun open = OpenRun.look(tree.poolDir(), run)) {
+  /// The usage lists what each layer maps, so the estimate need not scan the indexes again.
+  private KnownHoles holes(MergeRange run) throws IOException {
+    List<LayerRuns> runs = new ArrayList<>();
+    for (LayerRow row : run.rows()) {
+      runs.add(tree.spaces().runs(Objects.requireNonNull(usage.get(row.id()))));
+    }
+    return (layer, position) -> runs.get(layer).nextMapped(position);
+  }
+
+  private long estimate(MergeRange run, KnownHoles holes) throws IOException {
+    try (OpenRun open = OpenRun.look(tree.poolDir(), run, holes)) {
       return open.freed(open.merge().cost(0));
     }
   }

@@ -120,6 +120,21 @@ final class LayerRuns {
     }
   }
 
+  /// The first mapped offset at or after `position`.
+  long nextMapped(long position) {
+    int low = 0;
+    int high = count;
+    while (low < high) {
+      int middle = (low + high) >>> 1;
+      if (end(middle) <= position) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low == count ? Long.MAX_VALUE : Math.max(position, start(low));
+  }
+
   int count() {
     return count;
   }
