@@ -59,6 +59,7 @@ class LauncherCompilersTest {
           "snapshot diff",
           "snapshot files",
           "vm adopt",
+          "vm flatten",
           "vm protect",
           "vm release",
           "vm replicate",
