@@ -21,6 +21,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -65,6 +66,29 @@ class CloneSharesBlocksIT {
         run("qemu-img", "check", clone.disk().file().toString());
         run("qemu-img", "compare", clone.disk().file().toString(), expected);
       }
+    }
+  }
+
+  @Test
+  void aBaseWithSmallerClustersIsSharedToo() throws IOException {
+    Path home = Files.createDirectories(folder.resolve("home"));
+    try (ScratchFileSystem xfs = ScratchFileSystem.xfs(folder);
+        Varve varve = Varve.open(EngineConfig.of(home, new MemoryCatalog()))) {
+      varve.pools().create(PoolSpec.virtual("p", xfs.root().resolve("pool")));
+      varve.disks().create("p", "d", DiskSpec.of(200L << 30).withExtendedL2(false));
+      try (DiskSession session = varve.data().open(DISK, true)) {
+        session.write(0, Stamp.data(0, 8 * MIB, 1));
+      }
+      varve.snapshots().create(DISK, "s", SnapshotKindChoice.STORAGE);
+
+      CloneOutcome clone = varve.clones().full(DISK, "c", null);
+
+      assertThat(clone.sharedBytes()).isGreaterThan(7L * MIB);
+      run(
+          "qemu-img",
+          "compare",
+          clone.disk().file().toString(),
+          varve.disks().path(DISK).toString());
     }
   }
 

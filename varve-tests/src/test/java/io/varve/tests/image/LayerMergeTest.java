@@ -4,6 +4,7 @@ package io.varve.tests.image;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.BackingReference;
+import io.varve.image.Below;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
@@ -32,6 +33,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Test;
 
 /// Random runs of layers, merged into any of them that can be kept: the disk reads the same at
 /// every moment, through layers that were opened before as through those opened after; the file is
@@ -329,6 +331,30 @@ class LayerMergeTest {
     }
     assertThat(moved[0]).isEqualTo(total);
     requireSound(disk, disk.files.get(disk.files.size() - 1 - kept), lowest);
+  }
+
+  /// A later resize by another program could expose what follows the disk's end in its last
+  /// cluster.
+  @Test
+  void aLargerLastClusterGetsNoUnrelatedData() throws IOException {
+    int small = 64 << 10;
+    long size = 3L * small;
+    MemoryStorage base = new MemoryStorage("base");
+    MemoryStorage top = new MemoryStorage("top");
+    Qcow2Create.create(base, new ImageShape(3, 16, 4, false).options(size));
+    Qcow2Create.create(top, new ImageShape(3, 17, 4, true).options(size));
+    try (Qcow2Layer lower = Qcow2Layer.open(base, Qcow2Options.readWrite());
+        Qcow2Layer upper = Qcow2Layer.open(top, Qcow2Options.readWrite())) {
+      GuestOffset end = GuestOffset.of(size - small);
+      lower.write(end, Stamp.data(size - small, small, 1), Below.NOTHING);
+      // Any other cluster may follow it in the file.
+      base.write(lower.lookup(end, small).hostOffset() + small, Stamp.data(0, small, 2));
+      ClusterMerge.of(List.of(upper, lower), 0, 0, Below.NOTHING).run(0, (_, _, _) -> {});
+      ByteBuffer last = ByteBuffer.allocate(2 * small);
+      top.read(upper.lookup(end, small).hostOffset(), last);
+      assertThat(last.slice(0, small)).isEqualTo(Stamp.data(size - small, small, 1));
+      assertThat(last.slice(small, small)).isEqualTo(ByteBuffer.allocate(small));
+    }
   }
 
   /// Earlier releases merged layers of different cluster sizes by units.
