@@ -19,6 +19,8 @@ module io.varve.ffi {
   exports io.varve.ffi.aio to
       io.varve.vhost,
       io.varve.image;
+  exports io.varve.ffi.crypto to
+      io.varve.backup;
   exports io.varve.ffi.internal to
       io.varve.engine,
       io.varve.image;

@@ -50,7 +50,7 @@ class LayeringTest {
           Map.entry("engine", Set.of("ffi", "image")),
           Map.entry("catalog", Set.of("image", "engine")),
           Map.entry("vm", Set.of("ffi", "image", "nbd", "engine")),
-          Map.entry("backup", Set.of("image", "engine")),
+          Map.entry("backup", Set.of("ffi", "image", "engine")),
           Map.entry("api", Set.of()),
           Map.entry("ops", Set.of("ffi", "image", "nbd", "engine", "backup", "api")),
           Map.entry("server", Set.of("ffi", "image", "nbd", "vhost", "engine", "api", "ops")),

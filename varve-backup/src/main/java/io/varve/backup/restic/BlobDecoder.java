@@ -4,12 +4,10 @@ package io.varve.backup.restic;
 import com.github.luben.zstd.ZstdDecompressCtx;
 import com.github.luben.zstd.ZstdException;
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
-import io.varve.backup.store.Digests;
+import io.varve.ffi.crypto.Libcrypto;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -97,19 +95,19 @@ final class BlobDecoder implements AutoCloseable {
   }
 
   private static boolean hasItsHash(Blob blob, byte[] payload) throws IOException {
-    MessageDigest digest = Digests.create("SHA-256");
-    byte[] buffer = new byte[Digests.SLICE];
+    byte[] buffer = new byte[Tree.BUFFER_BYTES];
     long length = 0;
-    try (InputStream in = content(blob, payload)) {
+    try (InputStream in = content(blob, payload);
+        Libcrypto.Sha256 hash = Crypto.library().sha256()) {
       for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
         length += read;
         if (length > blob.size()) {
           return false;
         }
-        digest.update(buffer, 0, read);
+        hash.write(buffer, 0, read);
       }
+      return Id.of(hash).equals(blob.id());
     }
-    return Id.read(ByteBuffer.wrap(digest.digest())).equals(blob.id());
   }
 
   private static InputStream content(Blob blob, byte[] payload) throws IOException {

@@ -3,13 +3,12 @@ package io.varve.backup.restic;
 
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdOutputStreamNoFinalizer;
-import io.varve.backup.store.Digests;
+import io.varve.ffi.crypto.Libcrypto;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.security.MessageDigest;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -126,10 +125,11 @@ public final class BlobWriter implements AutoCloseable {
   private Encoded encode(Tree tree, Instant modified) throws IOException {
     int runs = tree.files().values().stream().mapToInt(Tree.File::runs).sum();
     ByteArrayOutputStream compressed = new ByteArrayOutputStream((64 << 10) + 36 * runs);
-    MessageDigest digest = Digests.create("SHA-256");
     int[] length = {0};
-    try (OutputStream zstd =
-        new ZstdOutputStreamNoFinalizer(compressed, ResticRepository.COMPRESSION_LEVEL)) {
+    Id id;
+    try (Libcrypto.Sha256 hash = Crypto.library().sha256();
+        OutputStream zstd =
+            new ZstdOutputStreamNoFinalizer(compressed, ResticRepository.COMPRESSION_LEVEL)) {
       tree.encode(
           modified,
           new OutputStream() {
@@ -140,13 +140,13 @@ public final class BlobWriter implements AutoCloseable {
 
             @Override
             public void write(byte[] bytes, int offset, int count) throws IOException {
-              digest.update(bytes, offset, count);
+              hash.write(bytes, offset, count);
               length[0] = Math.addExact(length[0], count);
               zstd.write(bytes, offset, count);
             }
           });
+      id = Id.of(hash);
     }
-    Id id = Id.read(ByteBuffer.wrap(digest.digest()));
     return new Encoded(
         id, true, repository.key().seal(compressed.toByteArray()), length[0], _ -> {});
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
-import io.varve.backup.store.Digests;
+import io.varve.ffi.crypto.Libcrypto;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -24,7 +24,14 @@ public record Id(long a, long b, long c, long d) implements Comparable<Id> {
   }
 
   static Id of(ByteBuffer content) {
-    return read(ByteBuffer.wrap(Digests.of("SHA-256", content)));
+    try (Libcrypto.Sha256 hash = Crypto.library().sha256()) {
+      hash.write(content.array(), content.arrayOffset() + content.position(), content.remaining());
+      return of(hash);
+    }
+  }
+
+  static Id of(Libcrypto.Sha256 hash) {
+    return read(ByteBuffer.wrap(hash.finish()));
   }
 
   public static Id read(ByteBuffer bytes) {

@@ -3,20 +3,14 @@ package io.varve.backup.restic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.varve.backup.store.Digests;
+import io.varve.ffi.crypto.Libcrypto;
 import java.io.ByteArrayOutputStream;
-import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Base64;
-import javax.crypto.Cipher;
-import javax.crypto.spec.IvParameterSpec;
-import javax.crypto.spec.SecretKeySpec;
 import org.bouncycastle.crypto.generators.SCrypt;
-import org.bouncycastle.crypto.macs.Poly1305;
-import org.bouncycastle.crypto.params.KeyParameter;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -27,7 +21,7 @@ public final class Key {
   /// The bytes that sealing adds.
   public static final int OVERHEAD = 32;
 
-  private static final int BLOCK = 16;
+  private static final int BLOCK = Libcrypto.BLOCK;
   private static final int LENGTH = 64;
   private static final int SCRYPT_N = 1 << 15;
   private static final int SCRYPT_R = 8;
@@ -44,9 +38,6 @@ public final class Key {
 
   private static final SecureRandom RANDOM = new SecureRandom();
 
-  private static final ThreadLocal<Cipher> COUNTER_MODE = cipher("AES/CTR/NoPadding");
-  private static final ThreadLocal<Cipher> ONE_BLOCK = cipher("AES/ECB/NoPadding");
-
   /// 32 bytes for encryption, then `k` and `r` of Poly1305-AES.
   private final byte[] bytes;
 
@@ -55,18 +46,6 @@ public final class Key {
       throw new IllegalArgumentException("a key does not have 64 bytes");
     }
     this.bytes = bytes;
-  }
-
-  /// Each thread reuses its ciphers, because looking one up is slow.
-  @SuppressWarnings("InsecureCryptoUsage") // ECB is used for a single block.
-  private static ThreadLocal<Cipher> cipher(String name) {
-    return ThreadLocal.withInitial(() -> {
-      try {
-        return Cipher.getInstance(name);
-      } catch (GeneralSecurityException e) {
-        throw new IllegalStateException("every Java has AES", e);
-      }
-    });
   }
 
   static byte[] random(int length) {
@@ -98,13 +77,15 @@ public final class Key {
   }
 
   public byte[] seal(byte[] plain) {
-    byte[] sealed = Arrays.copyOf(random(BLOCK), plain.length + OVERHEAD);
-    try {
-      crypt(counterMode(sealed, 0), plain, 0, plain.length, sealed, BLOCK);
-      System.arraycopy(mac(sealed, 0, plain.length), 0, sealed, BLOCK + plain.length, BLOCK);
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("every Java has AES", e);
-    }
+    return seal(plain, plain.length);
+  }
+
+  /// Seals the first `length` bytes.
+  byte[] seal(byte[] plain, int length) {
+    byte[] iv = random(BLOCK);
+    byte[] sealed = Arrays.copyOf(iv, length + OVERHEAD);
+    crypt(iv, plain, 0, sealed, BLOCK, length);
+    System.arraycopy(mac(iv, sealed, BLOCK, length), 0, sealed, BLOCK + length, BLOCK);
     return sealed;
   }
 
@@ -119,50 +100,26 @@ public final class Key {
 
   /// Decrypts a message that is inside the buffer to the start of `plain`; false if it is damaged.
   boolean open(byte[] buffer, int offset, int length, byte[] plain) {
-    try {
-      byte[] stored = Arrays.copyOfRange(buffer, offset + length - BLOCK, offset + length);
-      if (!MessageDigest.isEqual(stored, mac(buffer, offset, length - OVERHEAD))) {
-        return false;
-      }
-      crypt(counterMode(buffer, offset), buffer, offset + BLOCK, length - OVERHEAD, plain, 0);
-      return true;
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("every Java has AES", e);
+    byte[] iv = Arrays.copyOfRange(buffer, offset, offset + BLOCK);
+    byte[] stored = Arrays.copyOfRange(buffer, offset + length - BLOCK, offset + length);
+    if (!MessageDigest.isEqual(stored, mac(iv, buffer, offset + BLOCK, length - OVERHEAD))) {
+      return false;
     }
+    crypt(iv, buffer, offset + BLOCK, plain, 0, length - OVERHEAD);
+    return true;
   }
 
-  private static void crypt(Cipher cipher, byte[] in, int from, int length, byte[] out, int to)
-      throws GeneralSecurityException {
-    int written = 0;
-    for (int at = 0; at < length; at += Digests.SLICE) {
-      written +=
-          cipher.update(in, from + at, Math.min(Digests.SLICE, length - at), out, to + written);
-    }
-    cipher.doFinal(out, to + written);
-  }
-
-  private Cipher counterMode(byte[] message, int offset) throws GeneralSecurityException {
-    Cipher cipher = COUNTER_MODE.get();
-    cipher.init(
-        Cipher.ENCRYPT_MODE,
-        new SecretKeySpec(bytes, 0, 32, "AES"),
-        new IvParameterSpec(message, offset, BLOCK));
-    return cipher;
+  private void crypt(byte[] iv, byte[] in, int from, byte[] out, int to, int length) {
+    Crypto.library().aesCtr(Arrays.copyOf(bytes, 32), iv, in, from, out, to, length);
   }
 
   /// Poly1305-AES is Poly1305 with the one-time key `r || AES(k, IV)`.
-
-  private byte[] mac(byte[] message, int offset, int length) throws GeneralSecurityException {
-    Cipher aes = ONE_BLOCK.get();
-    aes.init(Cipher.ENCRYPT_MODE, new SecretKeySpec(bytes, 32, BLOCK, "AES"));
+  private byte[] mac(byte[] iv, byte[] ciphertext, int offset, int length) {
+    Libcrypto library = Crypto.library();
     byte[] oneTime = Arrays.copyOfRange(bytes, 48, 48 + 2 * BLOCK);
-    aes.doFinal(message, offset, BLOCK, oneTime, BLOCK);
-    Poly1305 poly = new Poly1305();
-    poly.init(new KeyParameter(oneTime));
-    poly.update(message, offset + BLOCK, length);
-    byte[] mac = new byte[BLOCK];
-    poly.doFinal(mac, 0);
-    return mac;
+    // In counter mode, a block of zeros becomes the encrypted counter.
+    library.aesCtr(Arrays.copyOfRange(bytes, 32, 48), iv, oneTime, BLOCK, oneTime, BLOCK, BLOCK);
+    return library.poly1305(oneTime, ciphertext, offset, length);
   }
 
   /// A file for `keys/` that contains this key under a password.

@@ -39,6 +39,9 @@ public record Tree(Map<String, File> files) {
   /// The most blobs in one file.
   public static final int MAX_BLOBS = 1 << 22;
 
+  /// The bytes of JSON that are processed at a time.
+  static final int BUFFER_BYTES = 64 << 10;
+
   /// An id with its quotes and a comma.
   private static final int BLOB_LENGTH = 2 * Id.LENGTH + 3;
 

@@ -7,9 +7,9 @@ import java.security.NoSuchAlgorithmException;
 
 /// Hashes large buffers.
 public final class Digests {
-  /// The bytes for one call of a hash or a cipher. The JVM uses the CPU's instructions for them
-  /// only after thousands of calls, however much data each one has.
-  public static final int SLICE = 2048;
+  /// The bytes for one call of a hash. The JVM uses the CPU's instructions for it only after
+  /// thousands of calls, however much data each one has.
+  private static final int SLICE = 2048;
 
   private Digests() {}
 

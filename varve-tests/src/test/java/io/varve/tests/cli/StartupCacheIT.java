@@ -36,7 +36,7 @@ class StartupCacheIT {
         assertThat(uncachedClasses(bed, command.split(" ")))
             .as("%s; the build's aot-cache.log lists failures of the training", command)
             .hasSizeLessThan(400)
-            .noneMatch(line -> line.contains("Poly1305"));
+            .noneMatch(line -> line.contains("io.varve.ffi.crypto"));
       }
     }
   }
