@@ -15,6 +15,8 @@ final class ClientLine implements Closeable {
   /// Data up to this go with their header in one call of the system.
   private static final int TOGETHER = 64 << 10;
 
+  private static final byte[] ZEROS = new byte[16 << 10];
+
   private static final int IN_BYTES = 256 << 10;
 
   private final String server;
@@ -85,8 +87,8 @@ final class ClientLine implements Closeable {
     }
     int from = start + (int) at;
     if (hole) {
-      for (int i = 0; i < part; i++) {
-        dst.put(from + i, (byte) 0);
+      for (long done = 0; done < part; done += ZEROS.length) {
+        dst.put(from + (int) done, ZEROS, 0, (int) Math.min(ZEROS.length, part - done));
       }
     } else {
       fill(dst, from, (int) part);

@@ -39,7 +39,13 @@ public final class NbdClient implements Storage {
   /// Compact headers have 32 bits for a length.
   private static final long LONGEST_COMPACT = 1 << 30;
 
+  /// A block status request does little work for each byte, so it uses nearly all 32 bits.
+  private static final long LONGEST_COMPACT_STATUS = (1L << 32) - (64 << 20);
+
   private static final long LONGEST = 1L << 40;
+
+  /// The factor by which a held client extends its range while the block status stays the same.
+  private static final int STATUS_GROWTH = 8;
 
   /// A block status reply has 8 bytes for each extent, and the smallest usual extent is a qcow2
   /// subcluster of 2 KiB.
@@ -405,15 +411,30 @@ public final class NbdClient implements Storage {
   public void status(String context, long position, long length, Export.StatusSink sink)
       throws IOException {
     int number = number(context);
-    long most = details.extended() ? LONGEST : LONGEST_COMPACT;
-    if (held) {
-      most =
-          Math.min(most, (long) details.longestRequest() * DATA_PER_STATUS_BYTE / contexts.size());
-    }
+    long most = details.extended() ? LONGEST : LONGEST_COMPACT_STATUS;
+    long first =
+        held
+            ? Math.min(
+                most, (long) details.longestRequest() * DATA_PER_STATUS_BYTE / contexts.size())
+            : most;
     long from = blocks.down(position);
-    long asked = Math.min(blocks.up(position + length, details.size()) - from, most);
+    long end = blocks.up(position + length, details.size());
     Export.StatusSink inside = from == position ? sink : new Behind(position - from, sink);
-    request(() -> lines.use(new Status(from, asked, details.size(), number, inside)));
+    Status last = status(number, from, Math.min(end - from, first), false, inside);
+    // A reply with one extent fits into the socket's buffer for any range. The range grows in
+    // steps, because the server also scans it for the other contexts.
+    while (held && last.isUniform() && last.end() < end) {
+      long next = Math.min(end - last.end(), Math.min(STATUS_GROWTH * last.length, most));
+      last = status(number, last.end(), next, true, inside);
+    }
+  }
+
+  private Status status(
+      int context, long position, long length, boolean oneExtent, Export.StatusSink sink)
+      throws IOException {
+    Status status = new Status(position, length, details.size(), context, oneExtent, sink);
+    request(() -> lines.use(status));
+    return status;
   }
 
   /// Leaves out what lies before the range that a caller means.
@@ -439,13 +460,22 @@ public final class NbdClient implements Storage {
     private final long position;
     private final long length;
     private final int context;
+    private final boolean oneExtent;
     private final Export.StatusSink sink;
     private boolean told;
+    private boolean uniform;
 
     /// Bytes from the end of the last extent to the end of the disk.
     private long left;
 
-    Status(long position, long length, long size, int context, Export.StatusSink sink) {
+    Status(
+        long position,
+        long length,
+        long size,
+        int context,
+        boolean oneExtent,
+        Export.StatusSink sink) {
+      this.oneExtent = oneExtent;
       this.left = size - position;
       this.position = position;
       this.length = length;
@@ -455,18 +485,30 @@ public final class NbdClient implements Storage {
 
     @Override
     public void on(ClientLine line) throws IOException {
-      line.status(position, length, false, this::tell);
+      line.status(position, length, oneExtent, this::tell);
     }
 
     private boolean tell(int of, long stretch, long flags) throws IOException {
       if (of != context) {
         return true;
       }
+      boolean whole = !told && stretch == length;
       told = true;
       // The last extent may end beyond the request, but none beyond the disk.
       long inside = Math.min(stretch, left);
       left -= inside;
-      return inside > 0 && sink.stretch(inside, flags);
+      boolean wanted = inside > 0 && sink.stretch(inside, flags);
+      uniform = whole && wanted;
+      return wanted;
+    }
+
+    /// True if the reply was one extent for the whole range, and the sink wants more.
+    boolean isUniform() {
+      return uniform;
+    }
+
+    long end() {
+      return position + length;
     }
 
     @Override
