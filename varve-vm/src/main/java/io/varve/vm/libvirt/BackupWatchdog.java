@@ -53,6 +53,7 @@ final class BackupWatchdog implements Closeable {
   record File(Path path, long size, long window) {}
 
   /// @param job a text that only this job's XML contains
+  /// @param scratch all in one directory
   BackupWatchdog(
       DomainAddress domain, Path runFolder, String job, List<File> scratch, ScratchPlace place)
       throws IOException {
@@ -89,7 +90,7 @@ final class BackupWatchdog implements Closeable {
     }
   }
 
-  private static String script() throws IOException {
+  static String script() throws IOException {
     try (InputStream in =
         Objects.requireNonNull(BackupWatchdog.class.getResourceAsStream("backup-watchdog.bash"))) {
       return new String(in.readAllBytes(), StandardCharsets.UTF_8);

@@ -6,7 +6,7 @@ trap '' HUP INT TERM PIPE
 export LC_ALL=C
 uri=$1 domain=$2 run_folder=$3 job=$4 floor=$5 shared=$6
 shift 6
-# Each is LARGEST-SIZE:WINDOW:PATH.
+# Each is LARGEST-SIZE:WINDOW:PATH. All are in one directory.
 scratch=("$@")
 files=("${scratch[@]#*:*:}")
 
@@ -20,21 +20,26 @@ allocated() {
 }
 
 # Allocates a window beyond the end of each file. Without fallocate, that much must stay free.
+# Unless a file has grown, a pass starts two processes for any number of files.
 reserve() {
-  local each largest window file size blocks wanted missing free error
-  for each in "${scratch[@]}"; do
-    largest=${each%%:*} each=${each#*:}
-    window=${each%%:*} file=${each#*:}
-    read -r size blocks < <(stat -c '%s %b' "$file") || return
-    free=$(stat -f -c '%a * %S' "$file") || return
-    wanted=$((size + window < largest ? size + window : largest))
-    missing=$((wanted > blocks * 512 ? wanted - blocks * 512 : 0))
-    ((free - missing >= floor)) || return
+  local n each largest window wanted missing stats free taken= error
+  stats=($(stat -c '%s %b' "${files[@]}")) || return
+  free=$(stat -f -c '%a * %S' "${files[0]}") || return
+  for n in "${!files[@]}"; do
+    largest=${scratch[n]%%:*} each=${scratch[n]#*:}
+    window=${each%%:*}
+    wanted=$((stats[2 * n] + window < largest ? stats[2 * n] + window : largest))
+    missing=$((wanted - stats[2 * n + 1] * 512))
+    ((free - (missing > 0 ? missing : 0) >= floor)) || return
+    ((missing > 0)) || continue
     # Half of the space stays free for thin images. Only a job that grows has to end.
-    [ -z "$shared" ] || ((missing == 0 || free - missing >= $(allocated) + missing)) || return
+    [ -z "$shared" ] || ((free - missing >= ${taken:=$(allocated)} + missing)) || return
     # A quota can refuse what the file system has free.
-    ((missing == 0)) || error=$(fallocate --keep-size --length "$wanted" "$file" 2>&1) ||
+    if error=$(fallocate --keep-size --length "$wanted" "${files[n]}" 2>&1); then
+      ((free -= missing, taken += missing))
+    else
       [[ $error == *supported* ]] || return
+    fi
   done
   return 0
 }
