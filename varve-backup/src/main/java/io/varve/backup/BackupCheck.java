@@ -241,14 +241,15 @@ public final class BackupCheck {
   private void inspect(Backup backup, String name, Tree.File file) {
     int count = 0;
     String cause = null;
-    for (int i = 0; i < file.blobs(); i++) {
-      int number = chunks.numberOf(file.blob(i));
+    for (int run = 0; run < file.runs(); run++) {
+      int number = chunks.numberOf(file.idOfRun(run));
       if (!usable.get(number)) {
         Id pack = damaged.get(number);
         if (pack == null) {
           lost.add(backup);
         }
-        if (count++ == 0) {
+        count += file.lengthOfRun(run);
+        if (cause == null) {
           cause =
               pack == null
                   ? missing()

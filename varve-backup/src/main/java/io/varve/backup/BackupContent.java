@@ -136,7 +136,7 @@ final class BackupContent implements SnapshotContent {
   }
 
   private int[] dataChunks() {
-    return IntStream.range(0, chunks.count()).filter(this::hasData).toArray();
+    return chunks.data().stream().toArray();
   }
 
   /// Passes chunks with data to `sink` in order, and downloads ahead of it.
@@ -186,8 +186,7 @@ final class BackupContent implements SnapshotContent {
   public List<Extent> differences(VmBackup.Image image) throws IOException {
     ImageChunks other = new ImageChunks(image, chunks);
     BitSet data = other.data();
-    BitSet different = new BitSet();
-    IntStream.range(0, chunks.count()).filter(this::hasData).forEach(different::set);
+    BitSet different = chunks.data();
     other.read(
         data,
         (chunk, content) ->
@@ -238,12 +237,7 @@ final class BackupContent implements SnapshotContent {
   /// @param base not larger, and with the same chunk size; null for the whole disk
   SnapshotChanges changes(String fingerprint, @Nullable ChunkList base) {
     requireIndexed();
-    int[] changed =
-        IntStream.range(0, chunks.count())
-            .filter(each ->
-                !Objects.equals(
-                    chunks.get(each), base == null || each >= base.count() ? null : base.get(each)))
-            .toArray();
+    int[] changed = (base == null ? chunks.data() : chunks.differences(base)).stream().toArray();
     long dataBytes = Arrays.stream(changed).filter(this::hasData).mapToLong(chunks::length).sum();
     return new SnapshotChanges() {
       /// The index in `changed` of the next chunk to pass on.

@@ -279,7 +279,7 @@ final class BackupWriter {
       files.put(
           stored.file(),
           chunks.toFile(
-              length -> zeros.computeIfAbsent(length, _ -> add(writer, new byte[length]))));
+              length -> zeros.computeIfAbsent(length, _ -> addZeros(writer, index, length))));
       bytes.put(disk.name(), writer.storedBytes() - before);
     }
     ReplicaState state = source.state();
@@ -321,6 +321,14 @@ final class BackupWriter {
       environment.warnings().accept(e.reason() + "; reading all of " + disk.address());
       return null;
     }
+  }
+
+  private static Id addZeros(BlobWriter writer, WriterIndex index, int length) {
+    Id id = ChunkList.zeros(length);
+    if (!index.contains(id, false)) {
+      writer.add(new byte[length], _ -> {});
+    }
+    return id;
   }
 
   private static Id add(BlobWriter writer, byte[] content) {

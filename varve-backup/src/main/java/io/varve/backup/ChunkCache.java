@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
@@ -82,8 +81,7 @@ public record ChunkCache(
     out.writeInt(disks.size());
     for (Map.Entry<UUID, Disk> each : disks.entrySet()) {
       ChunkList ids = each.getValue().ids;
-      BitSet data = new BitSet();
-      IntStream.range(0, ids.count()).filter(chunk -> ids.get(chunk) != null).forEach(data::set);
+      BitSet data = ids.data();
       out.writeUTF(each.getKey().toString());
       out.writeLong(ids.size());
       out.writeInt(ids.chunkSize());

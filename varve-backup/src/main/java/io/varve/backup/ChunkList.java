@@ -5,9 +5,10 @@ import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Tree;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import java.util.HashMap;
+import java.util.BitSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,9 @@ final class ChunkList {
   private static final long MOST_CHUNKS = 1 << 21;
   private static final int PAGE_CHUNKS = 1024;
   private static final Id HOLE = new Id(0, 0, 0, 0);
+
+  /// The ids of blobs of zeros, by their lengths that are powers of two.
+  private static final Map<Integer, Id> ZEROS = new ConcurrentHashMap<>();
 
   private final long size;
   private final int chunkSize;
@@ -111,27 +115,74 @@ final class ChunkList {
     Objects.requireNonNullElse(id, HOLE).storeAt(page, chunk % PAGE_CHUNKS);
   }
 
+  /// The chunks that are not holes.
+  BitSet data() {
+    BitSet data = new BitSet();
+    for (int page = 0; page < pages.length; page++) {
+      for (int i = 0; pages[page] != null && i < PAGE_CHUNKS; i++) {
+        int chunk = page * PAGE_CHUNKS + i;
+        data.set(chunk, get(chunk) != null);
+      }
+    }
+    return data;
+  }
+
+  /// The chunks whose ids differ from those of another list, which has holes beyond its end.
+  ///
+  /// @param other not larger, and with the same chunk size
+  BitSet differences(ChunkList other) {
+    BitSet different = data();
+    BitSet theirs = other.data();
+    theirs.stream()
+        .forEach(chunk -> different.set(chunk, !Objects.equals(get(chunk), other.get(chunk))));
+    return different;
+  }
+
   /// @param zeros returns the id of a blob with that many zeros
   Tree.File toFile(Function<Integer, Id> zeros) {
     Tree.FileBuilder file = new Tree.FileBuilder();
+    BitSet data = data();
     boolean sparse = false;
-    for (int chunk = 0; chunk < count(); chunk++) {
+    for (int chunk = 0; chunk < count(); ) {
       Id id = get(chunk);
       if (id != null) {
         file.add(id);
-      } else if (chunkSize < SPARSE && start(chunk) + SPARSE <= size && get(chunk + 1) == null) {
-        file.add(zeros.apply(SPARSE));
         chunk++;
-      } else if (!sparse && chunkSize > SPARSE && length(chunk) == chunkSize) {
-        sparse = true;
-        for (int i = 0; i < chunkSize / SPARSE; i++) {
-          file.add(zeros.apply(SPARSE));
-        }
-      } else {
-        file.add(zeros.apply(length(chunk)));
+        continue;
       }
+      int next = data.nextSetBit(chunk);
+      int end = next < 0 ? count() : next;
+      long hole = Math.min(size, start(end)) - start(chunk);
+      if (chunkSize <= SPARSE) {
+        hole -= addZeros(file, zeros, SPARSE, hole);
+      } else if (!sparse && hole >= chunkSize) {
+        sparse = true;
+        hole -= addZeros(file, zeros, SPARSE, chunkSize);
+      }
+      hole -= addZeros(file, zeros, chunkSize, hole);
+      if (hole > 0) {
+        file.add(zeros.apply((int) hole));
+      }
+      chunk = end;
     }
     return file.build(size);
+  }
+
+  /// Adds as many blobs of zeros as fit into `bytes`, and returns their total length.
+  private static long addZeros(
+      Tree.FileBuilder file, Function<Integer, Id> zeros, int blobLength, long bytes) {
+    int count = (int) (bytes / blobLength);
+    if (count > 0) {
+      file.add(zeros.apply(blobLength), count);
+    }
+    return (long) count * blobLength;
+  }
+
+  /// The id of a blob of zeros.
+  static Id zeros(int length) {
+    return Integer.bitCount(length) == 1
+        ? ZEROS.computeIfAbsent(length, _ -> Id.of(new byte[length]))
+        : Id.of(new byte[length]);
   }
 
   /// @throws IllegalArgumentException if the file does not have the chunks of this disk
@@ -141,20 +192,28 @@ final class ChunkList {
     if (file == null || file.size() != list.size) {
       throw new IllegalArgumentException(disk.file() + " is missing or has another size");
     }
-    Map<Integer, Id> known = new HashMap<>();
-    Function<Integer, Id> zeros =
-        length -> known.computeIfAbsent(length, _ -> Id.of(new byte[length]));
     long at = 0;
-    for (int i = 0; i < file.blobs(); i++) {
-      Id id = file.blob(i);
-      if (id.equals(zeros.apply(SPARSE))) {
-        at += SPARSE;
-      } else if (at >= list.size || at % list.chunkSize != 0 || id.equals(HOLE)) {
-        throw new IllegalArgumentException(disk.file() + " has chunks of another size");
-      } else {
+    for (int run = 0; run < file.runs(); run++) {
+      Id id = file.idOfRun(run);
+      int left = file.lengthOfRun(run);
+      if (id.equals(zeros(SPARSE))) {
+        at += (long) left * SPARSE;
+        continue;
+      }
+      while (left > 0) {
+        if (at >= list.size || at % list.chunkSize != 0 || id.equals(HOLE)) {
+          throw new IllegalArgumentException(disk.file() + " has chunks of another size");
+        }
         int chunk = list.chunkAt(at);
-        list.set(chunk, id.equals(zeros.apply(list.length(chunk))) ? null : id);
-        at += list.length(chunk);
+        int length = list.length(chunk);
+        int count = 1;
+        if (id.equals(zeros(length))) {
+          count = (int) Math.min(left, (list.size - at) / length);
+        } else {
+          list.set(chunk, id);
+        }
+        left -= count;
+        at += (long) count * length;
       }
     }
     if (at != list.size) {

@@ -13,6 +13,7 @@ import io.varve.image.storage.internal.Zeros;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -84,11 +85,10 @@ final class DiskUpload implements DiffReader.Receiver {
   }
 
   private void inherit(ChunkList earlier, KnownBlobs index) {
-    for (int chunk = 0; chunk < Math.min(chunks.count(), earlier.count()); chunk++) {
-      Id id = earlier.get(chunk);
+    for (int chunk : earlier.data().get(0, chunks.count()).stream().toArray()) {
+      Id id = Objects.requireNonNull(earlier.get(chunk));
       chunks.set(chunk, id);
-      if (id != null
-          && (earlier.length(chunk) != chunks.length(chunk) || !index.contains(id, false))) {
+      if (earlier.length(chunk) != chunks.length(chunk) || !index.contains(id, false)) {
         missing.set(chunk);
       }
     }

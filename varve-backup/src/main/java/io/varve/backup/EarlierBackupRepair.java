@@ -17,6 +17,7 @@ import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.SnapshotContent;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -70,9 +71,9 @@ record EarlierBackupRepair(
   private void store(Original original, ChunkList chunks, KnownBlobs index, BlobWriter writer) {
     try (SnapshotContent content =
         ((ReplicaReader) source.reader()).open(original.address, original.snapshot)) {
-      for (int chunk = 0; chunk < chunks.count(); chunk++) {
-        Id id = chunks.get(chunk);
-        if (id != null && !index.contains(id, false)) {
+      for (int chunk : chunks.data().stream().toArray()) {
+        Id id = Objects.requireNonNull(chunks.get(chunk));
+        if (!index.contains(id, false)) {
           byte[] data = new byte[chunks.length(chunk)];
           content.read(chunks.start(chunk), ByteBuffer.wrap(data));
           if (Id.of(data).equals(id)) {

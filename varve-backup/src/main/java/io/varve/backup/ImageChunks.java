@@ -7,13 +7,14 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.Objects;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /// Reads an image in the chunks of a [ChunkList]. It reads as zeros beyond its end. For one thread.
 final class ImageChunks {
 
-  /// The range that one query of an image's maps covers.
-  private static final long WINDOW = 1L << 30;
+  /// The range that one query of an image's maps covers. Its result takes up to 128 KiB.
+  private static final long WINDOW = 64L << 30;
 
   private static final int READ_BYTES = 1 << 20;
 
@@ -46,12 +47,15 @@ final class ImageChunks {
 
   /// The chunks that may contain other bytes than zeros.
   BitSet data() throws IOException {
-    return Objects.requireNonNull(chunks(image::data));
+    return Objects.requireNonNull(chunks(image::data, _ -> true));
   }
 
-  /// The chunks that the image's bitmap marks; null if it has none.
-  @Nullable BitSet changed() throws IOException {
-    return chunks(image::changed);
+  /// The chunks that the image's bitmap marks; null if it has none. The result is valid only for
+  /// the chunks in `among`: the bitmap is not queried far from them.
+  @Nullable BitSet changed(BitSet among) throws IOException {
+    return chunks(
+        image::changed,
+        window -> !among.get(layout.chunkAt(window), layout.chunkAt(window + WINDOW)).isEmpty());
   }
 
   boolean isZero(int chunk) throws IOException {
@@ -62,9 +66,13 @@ final class ImageChunks {
     return zero[0];
   }
 
-  private @Nullable BitSet chunks(BlockMap map) throws IOException {
+  /// @param wanted selects windows by their offsets
+  private @Nullable BitSet chunks(BlockMap map, LongPredicate wanted) throws IOException {
     BitSet chunks = new BitSet();
     for (long offset = 0; offset < size; offset += WINDOW) {
+      if (!wanted.test(offset)) {
+        continue;
+      }
       BitSet blocks = map.of(offset, Math.min(WINDOW, size - offset));
       if (blocks == null) {
         return null;

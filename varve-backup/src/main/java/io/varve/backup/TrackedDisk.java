@@ -9,7 +9,6 @@ import java.io.IOException;
 import java.util.BitSet;
 import java.util.Objects;
 import java.util.function.LongConsumer;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// The chunk ids of one disk during a [DirectRead]. For one thread.
@@ -52,7 +51,7 @@ final class TrackedDisk {
                 || earlier.ids().size() != ids.size()
                 || earlier.ids().chunkSize() != chunkSize
             ? null
-            : changes == Changes.NONE ? new BitSet() : image.changed();
+            : changes == Changes.NONE ? new BitSet() : image.changed(data);
     if (earlier != null && changed != null) {
       inherited.or(data);
       inherited.andNot(changed);
@@ -157,7 +156,6 @@ final class TrackedDisk {
         && unknown.isEmpty()
         && other.ids().size() == ids.size()
         && other.ids().chunkSize() == ids.chunkSize()
-        && IntStream.range(0, ids.count())
-            .allMatch(chunk -> Objects.equals(ids.get(chunk), other.ids().get(chunk)));
+        && ids.differences(other.ids()).isEmpty();
   }
 }

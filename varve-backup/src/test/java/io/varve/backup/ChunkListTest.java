@@ -7,10 +7,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Tree;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,6 +44,58 @@ class ChunkListTest {
         }
       }
     }
+  }
+
+  /// Equal backups are recognized by their blobs, so the layout of holes must not change.
+  @ParameterizedTest
+  @ValueSource(ints = {256 << 10, SPARSE, 2 << 20})
+  void holesHaveTheLayoutOfEarlierReleases(int chunkSize) {
+    for (int tail : List.of(512, chunkSize / 2, chunkSize)) {
+      for (int pattern = 0; pattern < 64; pattern++) {
+        ChunkList list = new ChunkList(5L * chunkSize + tail, chunkSize);
+        for (int chunk = 0; chunk < list.count(); chunk++) {
+          list.set(chunk, (pattern >> chunk & 1) == 0 ? null : new Id(1, 2, 3, chunk));
+        }
+
+        Tree.File file = list.toFile(ChunkListTest::hole);
+
+        assertThat(IntStream.range(0, file.blobs()).mapToObj(file::blob))
+            .isEqualTo(chunkByChunk(list));
+      }
+    }
+  }
+
+  private static Id hole(int length) {
+    return new Id(9, 9, 9, length);
+  }
+
+  private static List<Id> chunkByChunk(ChunkList list) {
+    List<Id> blobs = new ArrayList<>();
+    int size = list.chunkSize();
+    for (int chunk = 0; chunk < list.count(); chunk++) {
+      if (list.get(chunk) != null) {
+        blobs.add(list.get(chunk));
+      } else if (size < SPARSE
+          && list.start(chunk) + SPARSE <= list.size()
+          && list.get(chunk + 1) == null) {
+        blobs.add(hole(SPARSE));
+        chunk++;
+      } else if (size > SPARSE && list.length(chunk) == size && !blobs.contains(hole(SPARSE))) {
+        blobs.addAll(Collections.nCopies(size / SPARSE, hole(SPARSE)));
+      } else {
+        blobs.add(hole(list.length(chunk)));
+      }
+    }
+    return blobs;
+  }
+
+  @Test
+  void aFileWithTooManyHolesIsRejected() {
+    ChunkList list = new ChunkList(4 << 20, 1 << 20);
+    Tree.FileBuilder file = new Tree.FileBuilder();
+    file.add(ChunkList.zeros(1 << 20), 5);
+    Tree tree = new Tree(Map.of("vda.raw", file.build(list.size())));
+    assertThatThrownBy(() -> ChunkList.of(disk(list), tree)).hasMessageContaining("another size");
   }
 
   @Test

@@ -4,6 +4,7 @@ package io.varve.backup.restic;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.backup.store.Digests;
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -18,10 +19,12 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.exc.JacksonIOException;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -41,9 +44,6 @@ public record Tree(Map<String, File> files) {
 
   /// The bytes of JSON that are processed at a time.
   static final int BUFFER_BYTES = 64 << 10;
-
-  /// An id with its quotes and a comma.
-  private static final int BLOB_LENGTH = 2 * Id.LENGTH + 3;
 
   /// An upper bound for a node without its content.
   private static final int NODE_LENGTH = 512;
@@ -85,8 +85,17 @@ public record Tree(Map<String, File> files) {
       return ends.length == 0 ? 0 : ends[ends.length - 1];
     }
 
-    int runs() {
+    public int runs() {
       return ends.length;
+    }
+
+    public Id idOfRun(int run) {
+      return Id.at(ids, run);
+    }
+
+    /// The number of blobs in a run.
+    public int lengthOfRun(int run) {
+      return ends[run] - (run == 0 ? 0 : ends[run - 1]);
     }
 
     /// Like a loop over [#blob], without consecutive repetitions.
@@ -109,9 +118,14 @@ public record Tree(Map<String, File> files) {
     private int runs;
     private int blobs;
 
-    /// @throws IllegalArgumentException if the file already has [#MAX_BLOBS]
     public void add(Id blob) {
-      if (blobs == MAX_BLOBS) {
+      add(blob, 1);
+    }
+
+    /// @param count at least 1
+    /// @throws IllegalArgumentException if the file would exceed [#MAX_BLOBS]
+    public void add(Id blob, int count) {
+      if (count > MAX_BLOBS - blobs) {
         throw new IllegalArgumentException("a file has more than " + MAX_BLOBS + " blobs");
       }
       if (runs == 0 || !blob.equals(Id.at(ids, runs - 1))) {
@@ -121,7 +135,8 @@ public record Tree(Map<String, File> files) {
         }
         blob.storeAt(ids, runs++);
       }
-      ends[runs - 1] = ++blobs;
+      blobs += count;
+      ends[runs - 1] = blobs;
     }
 
     public File build(long size) {
@@ -131,7 +146,7 @@ public record Tree(Map<String, File> files) {
 
   /// True if a tree can have this many files, with this many blobs in total.
   public static boolean fits(int files, long blobs) {
-    return (files + 1L) * NODE_LENGTH + blobs * BLOB_LENGTH <= MAX_LENGTH;
+    return (files + 1L) * NODE_LENGTH + blobs * ContentArray.ELEMENT_LENGTH <= MAX_LENGTH;
   }
 
   /// A hash of the files' names and blobs.
@@ -166,11 +181,11 @@ public record Tree(Map<String, File> files) {
                 .writeNumberProperty("gid", 0)
                 .writeNumberProperty("size", file.size)
                 .writeArrayPropertyStart("content");
-            for (int run = 0, blob = 0; run < file.runs(); run++) {
-              String id = Id.at(file.ids, run).toString();
-              for (; blob < file.ends[run]; blob++) {
-                json.writeString(id);
-              }
+            json.flush();
+            try {
+              ContentArray.write(file, bytes);
+            } catch (IOException e) {
+              throw JacksonIOException.construct(e);
             }
             json.writeEndArray().writeEndObject();
           });
@@ -182,11 +197,13 @@ public record Tree(Map<String, File> files) {
   /// @throws IllegalArgumentException or a [JacksonException] if it is not a tree
   static Tree decode(InputStream blob, Set<String> names) {
     Map<String, File> files = new HashMap<>();
-    try (JsonParser parser = PARSER.createParser(blob)) {
+    ContentArray.Input input = new ContentArray.Input(blob);
+    try (JsonParser parser = PARSER.createParser(input)) {
       parser.nextToken();
       for (String field = Json.nextField(parser); field != null; field = Json.nextField(parser)) {
         if (field.equals("nodes")) {
-          Json.forEach(parser, JsonToken.START_OBJECT, () -> decodeNode(parser, names, files));
+          Json.forEach(
+              parser, JsonToken.START_OBJECT, () -> decodeNode(parser, input, names, files));
         } else {
           parser.skipChildren();
         }
@@ -195,7 +212,8 @@ public record Tree(Map<String, File> files) {
     return new Tree(files);
   }
 
-  private static void decodeNode(JsonParser parser, Set<String> names, Map<String, File> files) {
+  private static void decodeNode(
+      JsonParser parser, ContentArray.Input input, Set<String> names, Map<String, File> files) {
     String name = "";
     long size = 0;
     FileBuilder content = new FileBuilder();
@@ -205,9 +223,11 @@ public record Tree(Map<String, File> files) {
         case "size" -> size = parser.getLongValue();
         case "content" -> {
           if (name.isEmpty() || names.contains(name)) {
+            takeIds(parser, input, content::add);
             Json.forEach(
                 parser, JsonToken.VALUE_STRING, () -> content.add(Id.parse(parser.getString())));
           } else {
+            takeIds(parser, input, (_, _) -> {});
             parser.skipChildren();
           }
         }
@@ -216,6 +236,19 @@ public record Tree(Map<String, File> files) {
     }
     if (names.contains(name)) {
       files.put(name, content.build(size));
+    }
+  }
+
+  /// Does nothing unless the parser has just opened an array, and has not read ahead.
+  private static void takeIds(
+      JsonParser parser, ContentArray.Input input, ObjIntConsumer<Id> runs) {
+    if (parser.currentToken() == JsonToken.START_ARRAY
+        && parser.currentLocation().getByteOffset() == input.delivered()) {
+      try {
+        input.takeIds(runs);
+      } catch (IOException e) {
+        throw JacksonIOException.construct(e);
+      }
     }
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,11 +10,17 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.JsonNode;
 
 class TreeTest {
   private static final Id A = new Id(1, 1, 1, 1);
@@ -42,6 +49,54 @@ class TreeTest {
     Tree.File read = tree.files().get("wanted");
     assertThat(IntStream.range(0, read.blobs()).mapToObj(read::blob)).isEqualTo(blobs);
     assertThat(read.runs()).isEqualTo(4);
+  }
+
+  private static List<Id> blobs(byte[] json) {
+    Tree.File file = Tree.decode(new ByteArrayInputStream(json), Set.of("b")).files().get("b");
+    return IntStream.range(0, file.blobs()).mapToObj(file::blob).toList();
+  }
+
+  /// The runs begin and end at varying positions in the buffers. Jackson alone is the reference.
+  @Test
+  void runsOfAnyLengthAreOrdinaryJson() {
+    Random random = new Random(1);
+    int perBuffer = Tree.BUFFER_BYTES / ContentArray.ELEMENT_LENGTH;
+    int[] lengths = {1, 1, 2, 3, perBuffer - 1, perBuffer, perBuffer + 1, 3 * perBuffer};
+    for (int round = 0; round < 50; round++) {
+      List<Id> blobs = new ArrayList<>();
+      for (int run = round % 10; run > 0; run--) {
+        Id id = new Id(random.nextInt(2), 0, 0, random.nextInt(2));
+        blobs.addAll(Collections.nCopies(lengths[random.nextInt(lengths.length)], id));
+      }
+
+      byte[] json = encode(Map.of("a[" + "x".repeat(round), file(blobs), "b", file(blobs)));
+
+      JsonNode parsed = Json.MAPPER.readTree(json);
+      assertThat(parsed.at("/nodes/1/content").valueStream().map(id -> Id.parse(id.asString())))
+          .isEqualTo(blobs);
+      assertThat(new String(json, UTF_8)).isEqualTo(parsed + "\n");
+      assertThat(blobs(json)).isEqualTo(blobs);
+    }
+  }
+
+  private static byte[] treeWithContent(String content) {
+    return "{\"nodes\":[{\"name\":\"b\",\"content\":%s}]}"
+        .formatted(content.replace("A", "\"" + A + "\"").replace("B", "\"" + B + "\""))
+        .getBytes(UTF_8);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"[A,A,A,B]", "[ A,A,A,B]", "[A,A, A,B]", "[A,A ,A,B\n]"})
+  void whitespaceMayInterruptARun(String content) {
+    assertThat(blobs(treeWithContent(content))).containsExactly(A, A, A, B);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"[A,A,]", "[A,A,,A]", "[A,AA]", "[A,A,1]", "[A,A,[A,A]]", "[A,A,\"0\",A]"})
+  void anInvalidArrayStaysInvalid(String content) {
+    assertThatThrownBy(() -> blobs(treeWithContent(content)))
+        .isInstanceOfAny(IllegalArgumentException.class, JacksonException.class);
   }
 
   @Test
