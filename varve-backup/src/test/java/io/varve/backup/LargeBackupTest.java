@@ -4,6 +4,7 @@ package io.varve.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import io.varve.backup.restic.PasswordlessRepository;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.BackupTarget;
@@ -16,6 +17,7 @@ import io.varve.image.diff.internal.DiffReader;
 import io.varve.testkit.Extended;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -170,6 +172,33 @@ class LargeBackupTest {
         }
       }
     }
+  }
+
+  /// The tree has a million holes, so an object for each would take at least 16 MiB.
+  @Test
+  void holesAreNotProcessedOneByOne() throws IOException {
+    write(source(1, 16 * TIB, 1));
+    assertThat(check()).isEmpty();
+
+    long start = allocatedBytes();
+    write(source(1, 16 * TIB, 2));
+    long written = allocatedBytes();
+    assertThat(check()).isEmpty();
+    long checked = allocatedBytes();
+
+    assertThat(thin.fullReads).isOne();
+    assertThat(written - start).isLessThan(12 * MIB);
+    assertThat(checked - written).isLessThan(12 * MIB);
+  }
+
+  private List<String> check() throws IOException {
+    try (Repository repository = open()) {
+      return repository.check(_ -> true, false).problems();
+    }
+  }
+
+  private static long allocatedBytes() {
+    return ((ThreadMXBean) ManagementFactory.getThreadMXBean()).getCurrentThreadAllocatedBytes();
   }
 
   @Test

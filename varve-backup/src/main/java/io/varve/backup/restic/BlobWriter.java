@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
-import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdOutputStreamNoFinalizer;
 import io.varve.ffi.crypto.Libcrypto;
 import java.io.ByteArrayOutputStream;
@@ -33,6 +32,9 @@ public final class BlobWriter implements AutoCloseable {
   /// Enough unless a pack's last blob has more than 1 MiB.
   private static final int BUFFER_BYTES = PACK_BYTES + (1 << 20) + Key.OVERHEAD + LARGEST_TRAILER;
 
+  /// Enough for the packs of a backup in which little has changed.
+  private static final int SMALL_BUFFER_BYTES = 1 << 20;
+
   private static final long INDEX_BYTES = 256 << 20;
 
   /// Keeps an index file below restic's limit of 8 MiB.
@@ -52,6 +54,7 @@ public final class BlobWriter implements AutoCloseable {
   private final ResticRepository repository;
   private final KnownBlobs index;
   private final SharedLock lock;
+  private final BlobEncoder encoder;
   private final Tasks<Encoded> encoders;
   private final Tasks<Uploaded> uploads;
 
@@ -74,6 +77,7 @@ public final class BlobWriter implements AutoCloseable {
     this.lock = lock;
     this.repository = repository;
     this.index = index;
+    this.encoder = new BlobEncoder(repository.key());
     int threads = Math.min(4, Runtime.getRuntime().availableProcessors());
     this.encoders = new Tasks<>("backup", threads, 4 * threads, this::append, heartbeat);
     this.uploads = new Tasks<>("upload", UPLOADS, UPLOADS, this::uploaded, heartbeat);
@@ -156,10 +160,8 @@ public final class BlobWriter implements AutoCloseable {
     if (index.contains(id, false)) {
       return new Encoded(id, false, null, 0, receiver);
     }
-    byte[] compressed = Zstd.compress(content, ResticRepository.COMPRESSION_LEVEL);
-    return compressed.length < content.length
-        ? new Encoded(id, false, repository.key().seal(compressed), content.length, receiver)
-        : new Encoded(id, false, repository.key().seal(content), 0, receiver);
+    BlobEncoder.Sealed sealed = encoder.encode(content);
+    return new Encoded(id, false, sealed.bytes(), sealed.plainLength(), receiver);
   }
 
   private void append(Encoded blob) {
@@ -173,7 +175,8 @@ public final class BlobWriter implements AutoCloseable {
     pack.add(new Entry(blob.id, blob.tree, sealed.length, blob.plainLength));
     if (packContent.remaining() < sealed.length + LARGEST_TRAILER) {
       int needed = packContent.position() + sealed.length + LARGEST_TRAILER;
-      packContent = ByteBuffer.allocate(Math.max(needed, BUFFER_BYTES)).put(packContent.flip());
+      int capacity = needed <= SMALL_BUFFER_BYTES ? SMALL_BUFFER_BYTES : BUFFER_BYTES;
+      packContent = ByteBuffer.allocate(Math.max(needed, capacity)).put(packContent.flip());
     }
     packContent.put(sealed);
     storedBytes += sealed.length;
@@ -247,5 +250,6 @@ public final class BlobWriter implements AutoCloseable {
   public void close() {
     encoders.close();
     uploads.close();
+    encoder.close();
   }
 }
