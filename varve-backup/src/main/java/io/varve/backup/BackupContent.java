@@ -26,6 +26,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +51,7 @@ final class BackupContent implements SnapshotContent {
   private int readAhead = 1;
 
   private interface ChunkSink {
+    /// @param content valid until this returns
     void accept(int chunk, byte[] content) throws IOException;
   }
 
@@ -142,6 +146,13 @@ final class BackupContent implements SnapshotContent {
   /// Passes chunks with data to `sink` in order, and downloads ahead of it.
   private void stream(int[] wanted, ChunkSink sink) throws IOException {
     record Batch(int[] chunks, Map<Id, byte[]> fetched) {}
+    // Chunks outlive a young collection, so new arrays for each would fill the old generation.
+    Queue<byte[]> spare = new ConcurrentLinkedQueue<>();
+    IntFunction<byte[]> arrays =
+        length -> {
+          byte[] array = length == chunks.chunkSize() ? spare.poll() : null;
+          return array == null ? new byte[length] : array;
+        };
     Tasks.Sink<Batch> deliver =
         batch -> {
           for (int chunk : batch.chunks) {
@@ -151,12 +162,15 @@ final class BackupContent implements SnapshotContent {
               throw new UncheckedIOException(e);
             }
           }
+          batch.fetched.values().stream()
+              .filter(array -> array.length == chunks.chunkSize())
+              .forEach(spare::add);
         };
     try (Tasks<Batch> tasks =
         new Tasks<>("download", PARALLEL_BATCHES, PARALLEL_BATCHES, deliver, () -> {})) {
       for (int at = 0; at < wanted.length; at += batchChunks()) {
         int[] batch = Arrays.copyOfRange(wanted, at, Math.min(wanted.length, at + batchChunks()));
-        tasks.submit(() -> new Batch(batch, blobs.readAvailable(ids(batch))));
+        tasks.submit(() -> new Batch(batch, blobs.readAvailable(ids(batch), arrays)));
       }
       tasks.finish();
     } catch (UncheckedIOException e) {

@@ -23,8 +23,12 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -65,9 +69,10 @@ class LargeBackupTest {
     return Repository.open(home, entry, environment, false);
   }
 
-  /// Each disk has its number in its first byte, and never changes.
+  /// Each disk has its number in its first byte, then [#chunk]s, and never changes.
   private final class ThinDisks implements ReplicaReader {
     private int fullReads;
+    private int furtherChunks;
 
     @Override
     public ReplicaInventory list() {
@@ -97,6 +102,9 @@ class LargeBackupTest {
           if (base == null) {
             fullReads++;
             sink.data(0, ByteBuffer.wrap(new byte[] {(byte) snapshot.getMostSignificantBits()}));
+            for (int chunk = 1; chunk <= furtherChunks; chunk++) {
+              sink.data((long) chunk * ChunkList.SMALLEST, chunk(chunk));
+            }
           }
         }
 
@@ -107,6 +115,17 @@ class LargeBackupTest {
 
     @Override
     public void close() {}
+  }
+
+  /// Every third one is incompressible, and some are equal.
+  private static ByteBuffer chunk(int number) {
+    byte[] content = new byte[ChunkList.SMALLEST];
+    if (number % 3 == 0) {
+      new Random(number).nextBytes(content);
+    } else {
+      content[number / 2] = 1;
+    }
+    return ByteBuffer.wrap(content);
   }
 
   private final ThinDisks thin = new ThinDisks();
@@ -189,6 +208,38 @@ class LargeBackupTest {
     assertThat(thin.fullReads).isOne();
     assertThat(written - start).isLessThan(12 * MIB);
     assertThat(checked - written).isLessThan(12 * MIB);
+  }
+
+  @Test
+  void aRestoreReusesItsBuffers() throws IOException {
+    thin.furtherChunks = 300;
+    Backup backup = write(source(1, 1L << 30, 1));
+    Set<byte[]> buffers = Collections.newSetFromMap(new IdentityHashMap<>());
+    List<Integer> intact = new ArrayList<>();
+
+    try (ReplicaReader reader = open().reader(List.of(backup));
+        SnapshotChanges changes = reader.changes("d1", null, new UUID(1, 1))) {
+      changes.transfer(
+          ChunkList.SMALLEST,
+          new DiffReader.Receiver() {
+            @Override
+            @SuppressWarnings("ByteBufferBackingArray") // Only its identity is used.
+            public void data(long start, ByteBuffer bytes) {
+              buffers.add(bytes.array());
+              int number = (int) (start / ChunkList.SMALLEST);
+              if (bytes.equals(chunk(number))) {
+                intact.add(number);
+              }
+            }
+
+            @Override
+            public void zero(long start, long length) {}
+          });
+    }
+
+    assertThat(intact).hasSize(300).isSorted();
+    // Four batches of 16 chunks are in flight.
+    assertThat(buffers.size()).isLessThanOrEqualTo(64);
   }
 
   private List<String> check() throws IOException {

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.Arrays;
 import java.util.Set;
+import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Decrypts, decompresses and verifies blobs. It reuses a buffer and zstd's context. For one
@@ -17,20 +18,31 @@ import org.jspecify.annotations.Nullable;
 final class BlobDecoder implements AutoCloseable {
   private static final int LARGEST_CHUNK = 16 << 20;
   private final Key key;
+  private final IntFunction<byte[]> arrays;
   private @Nullable ZstdDecompressCtx zstd;
   private byte[] compressed = {};
 
   BlobDecoder(Key key) {
+    this(key, byte[]::new);
+  }
+
+  /// @param arrays returns an array of the given length for a result, with any contents
+  BlobDecoder(Key key, IntFunction<byte[]> arrays) {
     this.key = key;
+    this.arrays = arrays;
   }
 
   /// Null if it is damaged.
   byte @Nullable [] decode(Blob blob, byte[] buffer, int offset) {
     try {
+      int length = blob.length() - Key.OVERHEAD;
+      if (length < 0 || blob.length() > buffer.length - offset) {
+        return null;
+      }
       byte[] plain =
           blob.plainLength() == 0
-              ? key.open(buffer, offset, blob.length())
-              : decompress(blob, buffer, offset);
+              ? decrypt(blob, buffer, offset, length)
+              : decompress(blob, buffer, offset, length);
       return plain != null && Id.of(plain).equals(blob.id()) ? plain : null;
     } catch (ZstdException | IOException _) {
       // The caller reports the blob as damaged.
@@ -38,11 +50,13 @@ final class BlobDecoder implements AutoCloseable {
     }
   }
 
-  private byte @Nullable [] decompress(Blob blob, byte[] buffer, int offset) throws IOException {
-    int length = blob.length() - Key.OVERHEAD;
-    if (length < 0 || blob.length() > buffer.length - offset) {
-      return null;
-    }
+  private byte @Nullable [] decrypt(Blob blob, byte[] buffer, int offset, int length) {
+    byte[] plain = arrays.apply(length);
+    return key.open(buffer, offset, blob.length(), plain) ? plain : null;
+  }
+
+  private byte @Nullable [] decompress(Blob blob, byte[] buffer, int offset, int length)
+      throws IOException {
     if (compressed.length < length) {
       compressed = new byte[Math.max(length, Math.min(2 * compressed.length, LARGEST_CHUNK))];
     }
@@ -59,7 +73,7 @@ final class BlobDecoder implements AutoCloseable {
     if (zstd == null) {
       zstd = new ZstdDecompressCtx();
     }
-    byte[] plain = new byte[blob.plainLength()];
+    byte[] plain = arrays.apply(blob.plainLength());
     int size = zstd.decompressByteArray(plain, 0, plain.length, compressed, 0, length);
     return size == plain.length ? plain : Arrays.copyOf(plain, size);
   }

@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -158,6 +159,11 @@ public final class BlobReader {
   /// Reads data blobs with few requests. It leaves out those that it does not find intact at their
   /// first place; [#read] finds another copy or names the cause.
   public Map<Id, byte[]> readAvailable(Collection<Id> ids) {
+    return readAvailable(ids, byte[]::new);
+  }
+
+  /// @param arrays returns an array of the given length for a blob, with any contents
+  public Map<Id, byte[]> readAvailable(Collection<Id> ids, IntFunction<byte[]> arrays) {
     BlobIndex current = index();
     Map<Id, List<Blob>> byPack = new LinkedHashMap<>();
     for (Id id : new LinkedHashSet<>(ids)) {
@@ -166,7 +172,7 @@ public final class BlobReader {
           .ifPresent(blob -> byPack.computeIfAbsent(blob.pack(), _ -> new ArrayList<>()).add(blob));
     }
     Map<Id, byte[]> found = new HashMap<>();
-    try (BlobDecoder decoder = new BlobDecoder(repository.key())) {
+    try (BlobDecoder decoder = new BlobDecoder(repository.key(), arrays)) {
       byPack.values().forEach(blobs -> runs(blobs).forEach(run -> readRun(run, decoder, found)));
     }
     return found;
