@@ -13,9 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// Reads an image in the chunks of a [ChunkList]. It reads as zeros beyond its end. For one thread.
 final class ImageChunks {
 
-  /// The range that one query of an image's maps covers. Its result takes up to 128 KiB.
-  private static final long WINDOW = 64L << 30;
-
+  private static final long WINDOW = VmBackup.MAP_WINDOW;
   private static final int READ_BYTES = 1 << 20;
 
   /// For direct I/O.

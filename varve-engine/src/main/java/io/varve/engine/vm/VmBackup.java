@@ -21,6 +21,9 @@ public interface VmBackup {
   /// The number of bytes that one bit of an [Image]'s maps describes.
   int BLOCK = 64 << 10;
 
+  /// The bytes that one query of an [Image]'s maps should cover. Its result takes up to 128 KiB.
+  long MAP_WINDOW = 64L << 30;
+
   /// About how many blocks [Image#estimateData] reads.
   int SAMPLES = 256;
 

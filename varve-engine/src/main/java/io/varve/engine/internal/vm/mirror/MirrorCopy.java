@@ -31,9 +31,7 @@ final class MirrorCopy {
   private static final int BLOCK = VmBackup.BLOCK;
   private static final int BLOCKS_PER_READ = 16;
   private static final int BUFFERS = 4;
-
-  /// The range that one query of the source's maps covers.
-  private static final long WINDOW = 1L << 30;
+  private static final long WINDOW = VmBackup.MAP_WINDOW;
 
   /// The most that a kill makes the next copy write again.
   private static final long FLUSH_BYTES = 256L << 20;
@@ -140,15 +138,19 @@ final class MirrorCopy {
     for (int first = wanted.nextSetBit(0); first >= 0; ) {
       boolean hole = !data.get(first);
       int end = first + 1;
-      while (wanted.get(end) && data.get(end) != hole && (hole || end - first < BLOCKS_PER_READ)) {
+      if (hole) {
+        // Every hole is wanted.
+        end = data.length() > first ? data.nextSetBit(first) : wanted.length();
+      }
+      while (!hole && wanted.get(end) && data.get(end) && end - first < BLOCKS_PER_READ) {
         end++;
       }
       long at = offset + (long) first * BLOCK;
-      int bytes = (int) (offset + Math.min(length, (long) end * BLOCK) - at);
+      long bytes = offset + Math.min(length, (long) end * BLOCK) - at;
       if (hole) {
         written |= clear(mirror, at, at + bytes);
       } else {
-        request(at, bytes, reader);
+        request(at, (int) bytes, reader);
       }
       first = wanted.nextSetBit(end);
     }
