@@ -17,7 +17,7 @@ Summary: Snapshots and clones of virtual machine disks
 License: Apache-2.0
 # The bundled runtime must not provide its libraries to other packages.
 AutoReqProv: no
-Requires: bash, coreutils, glibc >= 2.17, libcrypto.so.3()(64bit)
+Requires: bash, coreutils, glibc >= 2.17, (libcrypto.so.3()(64bit) or libcrypto.so.4()(64bit))
 # The watchdog of a direct backup runs virsh, and the scripts label the hook with semanage.
 Requires: (libvirt-client >= 9.0 if libvirt-daemon-driver-qemu)
 Requires: (policycoreutils-python-utils if selinux-policy)

@@ -21,7 +21,7 @@ final class Crypto {
       } catch (IOException e) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
-            "backups need OpenSSL 3: " + e.getMessage(),
+            "backups need OpenSSL 3 or 4: " + e.getMessage(),
             "Install libssl3 on Debian and Ubuntu, or openssl-libs on Fedora and RHEL.",
             e);
       }

@@ -14,10 +14,12 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.invoke.MethodHandle;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.Objects;
 
-/// SHA-256, AES in counter mode and Poly1305 from OpenSSL 3. Thread-safe.
+/// SHA-256, AES in counter mode and Poly1305 from OpenSSL 3 or 4. Thread-safe.
 ///
 /// All calls share one signature, because the linker generates a dozen classes for each at every
 /// start. On x86-64 and AArch64, an integer is passed like a pointer, and a function ignores the
@@ -26,7 +28,8 @@ import java.util.Objects;
 /// Methods throw [IndexOutOfBoundsException] for a range outside its array, and
 /// [IllegalStateException] if OpenSSL reports a failure.
 public final class Libcrypto {
-  static final String FILE = "libcrypto.so.3";
+  /// Each major version has its own name, and these have the same functions.
+  private static final List<String> FILES = List.of("libcrypto.so.3", "libcrypto.so.4");
 
   /// The length of an AES block, and of a Poly1305 tag.
   public static final int BLOCK = 16;
@@ -90,7 +93,15 @@ public final class Libcrypto {
   ///
   /// @throws IOException if the library is missing, or lacks a function or an algorithm
   public static Libcrypto load() throws IOException {
-    return load(FILE);
+    List<String> failures = new ArrayList<>();
+    for (String file : FILES) {
+      try {
+        return load(file);
+      } catch (IOException e) {
+        failures.add(e.getMessage());
+      }
+    }
+    throw new IOException(String.join("; ", failures));
   }
 
   static Libcrypto load(String file) throws IOException {
