@@ -64,7 +64,6 @@ class LauncherCompilersTest {
           "vm release",
           "vm replicate",
           "vm restore",
-          "vm snapshot",
           "vm verify",
           "upkeep");
 
