@@ -2,7 +2,6 @@
 package io.varve.engine.internal.access.machine;
 
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.access.machine.HostSlots.Slot;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.OwnFiles;
@@ -24,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /// What the hypervisors have reported about the registered VMs during this command (ADR 59).
@@ -49,20 +49,36 @@ public final class HostView {
     }
   }
 
+  /// A change removes the slot, which also discards a read in progress.
+  private static final class Slot {
+    private volatile @Nullable Observation observation;
+  }
+
+  private record Slots(Map<String, Slot> byName) {}
+
   private final Context context;
   private final VmConnector connector;
   private final OwnFiles files;
-  private final HostSlots slots;
+  private final StoredDefinitions definitions;
 
   HostView(Context context, VmConnector connector) {
     this.context = context;
     this.connector = connector;
     this.files = new OwnFiles(context);
-    this.slots = new HostSlots(context);
+    this.definitions = new StoredDefinitions(context);
+  }
+
+  private Map<String, Slot> slots() {
+    return context.cache().get(Slots.class, () -> new Slots(new ConcurrentHashMap<>())).byName;
+  }
+
+  private Slot slot(RegisteredVm vm) {
+    return slots().computeIfAbsent(vm.name(), _ -> new Slot());
   }
 
   public void invalidate(String vm) {
-    slots.invalidate(vm);
+    slots().remove(vm);
+    definitions.invalidate(vm);
   }
 
   /// The connected VMs, by name.
@@ -78,7 +94,7 @@ public final class HostView {
 
   /// Null if the VM has not been read, or has changed since.
   public @Nullable Observation cached(RegisteredVm vm) {
-    Observation known = slots.of(vm).observation;
+    Observation known = slot(vm).observation;
     return known != null
             && context.read(tx ->
                 known.disks.values().stream()
@@ -96,7 +112,7 @@ public final class HostView {
   /// Reads a VM now. Writes nothing.
   public Observation read(RegisteredVm vm) throws IOException {
     invalidate(vm.name());
-    Slot slot = slots.of(vm);
+    Slot slot = slot(vm);
     try (VmSession guest = connector.hypervisor(vm)) {
       Survey survey = guest.vm().survey();
       VmDescription description = survey.description();
@@ -145,7 +161,10 @@ public final class HostView {
         .having(disks.stream().map(disk -> disk.disk().id()).toList())
         .forEach(vm -> recorded.add(vm.name()));
     List<RegisteredVm> vms = vms();
-    slots.readMissingDefinitions(vms.stream().filter(vm -> !recorded.contains(vm.name())).toList());
+    definitions.readMissingDefinitions(
+        vms.stream()
+            .filter(vm -> !recorded.contains(vm.name()) && slot(vm).observation == null)
+            .toList());
     List<RegisteredVm> selected = new ArrayList<>();
     for (RegisteredVm vm : vms) {
       try {
@@ -162,7 +181,7 @@ public final class HostView {
   }
 
   private Set<Object> named(RegisteredVm vm) throws IOException {
-    Slot slot = slots.of(vm);
+    StoredDefinitions.Slot slot = definitions.of(vm);
     Set<Object> named = slot.named;
     if (named != null) {
       return named;

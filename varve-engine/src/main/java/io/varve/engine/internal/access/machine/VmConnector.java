@@ -84,7 +84,7 @@ public final class VmConnector {
 
   /// The files in all stored definitions of the hypervisor that an address refers to.
   public static List<DomainFile> definedFiles(Context context, String address) throws IOException {
-    return new HostSlots(context)
+    return new StoredDefinitions(context)
         .readDefinitions(address, _ -> true).stream()
             .flatMap(
                 vm -> vm.references().stream().map(each -> new DomainFile(vm.identity(), each)))

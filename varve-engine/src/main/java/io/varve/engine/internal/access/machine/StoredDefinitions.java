@@ -15,12 +15,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// Stores the [HostView] in the command's cache, and fills it with many definitions at once.
+/// The definitions of the registered VMs, as this command has read them. It reads many at once.
 /// Thread-safe.
-record HostSlots(Context context) {
+record StoredDefinitions(Context context) {
   /// The entries of one VM. A change removes the slot, which also discards a read in progress.
   static final class Slot {
-    volatile HostView.@Nullable Observation observation;
 
     volatile @Nullable DefinedVm defined;
 
@@ -47,10 +46,7 @@ record HostSlots(Context context) {
   void readMissingDefinitions(List<RegisteredVm> vms) throws IOException {
     Map<String, Set<String>> missing = new HashMap<>();
     for (RegisteredVm vm : vms) {
-      if (vm.hasDefinition()
-          && vm.id() != null
-          && of(vm).defined == null
-          && of(vm).observation == null) {
+      if (vm.hasDefinition() && vm.id() != null && of(vm).defined == null) {
         missing.computeIfAbsent(hypervisor(vm), _ -> new HashSet<>()).add(vm.id());
       }
     }
