@@ -11,6 +11,8 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.vm.FakeVm;
 import io.varve.testkit.QemuHolder;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
@@ -90,6 +92,30 @@ final class LargeDiskIT {
         .ok();
     snapshot("s2");
     assertThat(indexBytesRead(2) - indexBytesRead(1)).isLessThan(MIB);
+  }
+
+  /// The overlay gets the L2 tables that the guest has used, in its own geometry.
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRunningDiskChangesItsClusterSizeWithASnapshot(boolean subclusters) throws IOException {
+    create(subclusters);
+    bed.write("d", SIZE - BLOCK, 1, BLOCK);
+    try (FakeVm vm = new FakeVm("large-" + root.getFileName(), file("d"))) {
+      bed.varve.vms().add("shop", vm.address());
+
+      bed.varve.vms().snapshot("shop", "s", VmSnapshotSpec.PLAIN);
+    }
+    assertThat(ToolRun.of(List.of("qemu-img", "info", file("d").toString())).ok().out())
+        .contains("cluster_size: 131072");
+    ToolRun.of(List.of("qemu-img", "check", file("d").toString())).ok();
+    ToolRun.of(
+            List.of(
+                "qemu-io",
+                "-r",
+                "-c",
+                "read -P 1 %d %d".formatted(SIZE - BLOCK, BLOCK),
+                file("d").toString()))
+        .ok();
   }
 
   @ParameterizedTest

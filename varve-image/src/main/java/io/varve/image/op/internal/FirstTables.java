@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.op.internal;
 
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.format.Header;
 import io.varve.image.qcow2.format.L1Entry;
 import io.varve.image.qcow2.metadata.EntryTable;
@@ -48,6 +50,20 @@ public final class FirstTables {
       }
     }
     return used;
+  }
+
+  /// The tables of a new overlay that begin to map what these tables of an image map. The two may
+  /// differ in their cluster sizes, and in whether they have subclusters.
+  public static List<Integer> translate(
+      List<Integer> indexes, Qcow2Info image, Qcow2CreateOptions overlay) {
+    long from = span(image.clusterSize(), image.extendedL2());
+    long to = span(1L << overlay.clusterBits(), overlay.extendedL2());
+    return indexes.stream().map(index -> (int) (index * from / to)).distinct().toList();
+  }
+
+  /// The guest bytes that one table maps.
+  private static long span(long clusterSize, boolean extendedL2) {
+    return clusterSize * (clusterSize / (extendedL2 ? 2 * Long.BYTES : Long.BYTES));
   }
 
   private static boolean holdsAnything(Storage image, long entry, int length) throws IOException {

@@ -398,7 +398,12 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
         TakeSnapshot.overlay(it.poolDir(), it.info, it.disk.found().disk(), taken.toOffline());
     Fence fence = Fence.of(it.poolDir(), it.active.family());
     PoolAccess.requireFreezable(it.poolDir().file(it.active));
-    LayerFiles.make(fence, file, options.withTables(it.tables), it.poolDir().file(it.active), null);
+    LayerFiles.make(
+        fence,
+        file,
+        options.withTables(FirstTables.translate(it.tables, it.info, options)),
+        it.poolDir().file(it.active),
+        null);
     it.standing.require();
   }
 
