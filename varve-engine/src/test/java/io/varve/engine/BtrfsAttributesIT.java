@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// New layers keep the Btrfs attributes of the image, although the pool's directory has none.
 @Tag("interop")
+@Tag("slow")
 final class BtrfsAttributesIT {
   @TempDir Path root;
 
