@@ -224,6 +224,7 @@ final class MixedAgesTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void aDroppedCloneReturnsOnlyWithItsData(boolean needsFreedBlock) throws IOException {
+    Internals.of(bed.varve).integrity().update(ScrubSpec.of(POOL));
     bed.varve.clones().fast(at("d@base"), "late");
     bed.write("late", needsFreedBlock ? BLOCK : 0, 9, BLOCK);
     Path file = bed.varve.disks().path(at("late"));
@@ -298,6 +299,32 @@ final class MixedAgesTest {
     assertRefused(() -> bed.varve.snapshots().rename(at("d@base"), "new"));
     assertThat(choices()).isEmpty();
     assertThat(blocks("d")).containsExactly(5, 2, 1, 1);
+  }
+
+  @Test
+  void anAcceptedLayerWithoutChecksumsLeavesNoFinding() throws IOException {
+    compactTemplate();
+    restore(bed.varve.disks().path(at("d")));
+
+    RescanChoices.run(bed.varve, choices().getLast());
+
+    assertThat(choices()).isEmpty();
+    assertThat(doctor(false)).isEmpty();
+  }
+
+  @Test
+  void aRescanForgetsTheHolesOfALayerThatIsASnapshotAgain() throws IOException {
+    Path base = root.resolve("older");
+    MixedCopiesTest.copy(bed.folder.resolve("layers"), base);
+    compactTemplate();
+    assertThat(bed.folder.resolve("checksums")).isDirectoryContaining("glob:**.freed");
+    for (Path file : TestBed.files(base)) {
+      MixedCopiesTest.put(file, bed.folder.resolve("layers").resolve(file.getFileName()));
+    }
+
+    assertThat(choices()).isEmpty();
+
+    assertThat(bed.folder.resolve("checksums")).isDirectoryNotContaining("glob:**.freed");
   }
 
   /// The metadata agrees with every header.

@@ -66,6 +66,12 @@ final class MixedFileRepair {
             .filter(layer -> !rejected.contains(layer.id()))
             .map(FoundLayer::id)
             .toList());
+    checksums.forgetFreed(
+        Fence.current(poolDir),
+        scan.layers().values().stream()
+            .filter(layer -> layer.role() != Role.RETIRED)
+            .map(FoundLayer::id)
+            .toList());
     for (FoundLayer layer : plan.unused()) {
       setAside(layer, "it is an empty overlay, and its disk has another active layer", moved);
     }

@@ -15,6 +15,7 @@ import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -163,14 +164,28 @@ public record ChecksumEvidence(Context context, PoolDirectory poolDir) {
     return zeros.build();
   }
 
-  /// Records blocks of a layer as damaged, so that a scrub reports and repairs them.
+  /// Accepts blocks of a layer. If it has checksums, they count as damaged, so that a scrub reports
+  /// and repairs them.
   public void recordDamage(UUID layer, RangeSet blocks) throws IOException {
-    context.write(tx -> {
-      var rows = ChecksumRow.ROWS.in(tx, poolDir.row().id());
-      ChecksumRow row = rows.get(layer).orElseGet(() -> new ChecksumRow(layer, false, 0));
-      rows.put(row.withDamage(row.damaged().plus(blocks), row.problem()));
-    });
+    if (Files.exists(new ChecksumFiles(poolDir).file(layer))) {
+      context.write(tx -> {
+        var rows = ChecksumRow.ROWS.in(tx, poolDir.row().id());
+        ChecksumRow row = rows.get(layer).orElseGet(() -> new ChecksumRow(layer, false, 0));
+        rows.put(row.withDamage(row.damaged().plus(blocks), row.problem()));
+      });
+    }
     new FreedRanges(context, poolDir).update(layer, freed -> freed.without(blocks));
+  }
+
+  /// Deletes the [FreedRanges] of layers that were restored from before they were retired. Their
+  /// next holes may be elsewhere.
+  public void forgetFreed(Fence fence, Collection<UUID> layers) throws IOException {
+    for (UUID layer : layers) {
+      Path file = new FreedRanges(context, poolDir).file(layer);
+      if (Files.exists(file)) {
+        fence.delete(file);
+      }
+    }
   }
 
   /// Deletes the checksums of layers that were restored from before they were frozen. They would
