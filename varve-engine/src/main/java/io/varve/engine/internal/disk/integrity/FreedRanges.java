@@ -87,7 +87,7 @@ record FreedRanges(Context context, PoolDirectory poolDir) {
 
   private static int checksum(ByteBuffer bytes, int length) {
     CRC32C crc = new CRC32C();
-    crc.update(bytes.array(), 0, length);
+    crc.update(bytes.slice(0, length));
     return (int) crc.getValue();
   }
 
