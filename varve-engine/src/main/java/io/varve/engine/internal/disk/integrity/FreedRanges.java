@@ -58,8 +58,9 @@ record FreedRanges(Context context, PoolDirectory poolDir) {
     return ranges.build();
   }
 
-  /// Changes a record atomically and durably. A damaged one is left for the rescan, which then
-  /// distrusts the whole layer. A full file system is only a warning, because the job frees space.
+  /// Changes a record atomically and durably. A damaged one is left for
+  /// [ChecksumEvidence#areDamaged]. A full file system is only a warning, because the job frees
+  /// space.
   void update(UUID layer, UnaryOperator<RangeSet> change) throws IOException {
     try {
       RangeSet before = read(layer);
